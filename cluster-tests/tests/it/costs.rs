@@ -182,3 +182,24 @@ fn a_verification_is_a_throttled_task_with_progress_that_can_be_cancelled() {
     assert_eq!((&ended["response"]["equal"], &ended["task"]["status"]["documents"]), (&json!(true), &json!(DOCUMENTS)), "{ended}");
     follower.must(404, "GET", "/_plugins/_replication/_group/none/_verify?wait_for_completion=false", None);
 }
+
+#[test]
+#[ignore = "ci"]
+fn a_restore_goes_on_after_an_outage_of_its_repository() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = TestNode::start_with(NODE, "outage", &[&format!("path.repo={}", folder.path().display())]);
+    let size = load(&node, 0);
+    let settings = json!({"location": "backups", "max_restore_bytes_per_sec": "1mb"});
+    node.must(200, "PUT", "/_snapshot/backups", Some(&json!({"type": "fs", "settings": settings})));
+    node.must(200, "PUT", "/_snapshot/backups/s?wait_for_completion=true", None);
+    let before = node.bytes_read();
+    node.must(200, "POST", "/_snapshot/backups/s/_restore", Some(&json!({"rename_pattern": ".+", "rename_replacement": "restored"})));
+    eventually(LIMIT, "half is read", || node.bytes_read() - before > size / 2);
+
+    let [mounted, away] = ["backups", "away"].map(|name| folder.path().join(name));
+    std::fs::rename(&mounted, &away).unwrap();
+    eventually(LIMIT, "a read fails", || node.log().contains("a restore goes on after an error"));
+    std::fs::rename(&away, &mounted).unwrap();
+    eventually(LIMIT, "the restore ends", || has(&node, "restored", "0"));
+    assert!(node.bytes_read() - before < size * 12 / 10);
+}

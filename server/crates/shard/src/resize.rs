@@ -86,10 +86,13 @@ impl IndexShard {
     pub async fn link_store(&self, open: OpenShard) -> Result<Arc<IndexShard>> {
         self.flush().await?;
         let files = self.inner.lease_files().await?;
+        let source = self.inner.base.clone();
         blocking::run_in(Lane::Stores, move || {
             let payload = CommitPayload::of_meta(files.commit.meta())?;
             files.link_into(&index_folder(&open.path))?;
-            Ok(OpenedStore::adopt(&open, payload.checkpoint, &payload.lineage, || Ok(()))?.assemble(open))
+            let store = OpenedStore::adopt(&open, payload.checkpoint, &payload.lineage, || Ok(()))?;
+            crate::store::scrub::inherit(&source, &open.path);
+            Ok(store.assemble(open))
         })
         .await
     }

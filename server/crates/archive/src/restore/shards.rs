@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::env::clock;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, IndexUuid, Result, log, poll_until};
 use tandem_indices::recovery::restore::{ArchiveReader, ArchivedShard};
 use tandem_indices::{IndicesService, ShardKey};
@@ -25,6 +25,8 @@ const OUTAGE_TIMEOUT: Duration = Duration::from_secs(600);
 const OUTAGE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a node reads a shard that turns out damaged. The first time, the transfer may be at fault.
 const DAMAGED_ATTEMPTS_MAX: u32 = 2;
+/// After this time it reads such a shard again, because an operator may have repaired it.
+const DAMAGED_PAUSE: Duration = Duration::from_secs(600);
 
 /// The running restores, by their ids.
 #[derive(Default)]
@@ -37,8 +39,14 @@ struct LocalRestore {
     logs: Mutex<BTreeMap<(u64, Option<RestoreWave>), Arc<OnceCell<Logs>>>>,
     /// Whether this node has read the repository. One that never has may lack the mount or the credentials, and must not keep shards.
     has_access: AtomicBool,
-    /// How often each shard was found damaged, and the last error. Without it, their retries would keep all other shards waiting.
-    damaged: Mutex<BTreeMap<ShardKey, (u32, Error)>>,
+    /// The shards that were found damaged. Without it, their retries would keep all other shards waiting.
+    damaged: Mutex<BTreeMap<ShardKey, DamagedShard>>,
+}
+
+struct DamagedShard {
+    attempts: u32,
+    last_attempt: Instant,
+    error: Error,
 }
 
 /// Lets a node recover shards from an archive. It must be called before the first recovery.
@@ -51,8 +59,11 @@ impl ArchiveReader for Reader {
     async fn rebuild(&self, wanted: ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>> {
         let local = self.local_restore(&wanted, &open);
         let key = (open.shard.index_uuid.clone(), open.shard.shard);
-        if let Some((_, error)) = local.damaged.lock().get(&key).filter(|(attempts, _)| *attempts >= DAMAGED_ATTEMPTS_MAX) {
-            return Err(error.clone());
+        if let Some(damaged) = local.damaged.lock().get(&key)
+            && damaged.attempts >= DAMAGED_ATTEMPTS_MAX
+            && clock::now() < damaged.last_attempt + DAMAGED_PAUSE
+        {
+            return Err(damaged.error.clone());
         }
 
         let repository = match wanted.replay.ignore_after_millis {
@@ -125,8 +136,8 @@ impl LocalRestore {
         if matches!(error, Error::Corrupt { .. }) {
             log::warn!(%error, "a restore has read a damaged shard");
             let mut damaged = self.damaged.lock();
-            let attempts = damaged.get(&key).map_or(0, |(attempts, _)| *attempts);
-            damaged.insert(key, (attempts + 1, error.clone()));
+            let attempts = damaged.get(&key).map_or(0, |shard| shard.attempts) + 1;
+            damaged.insert(key, DamagedShard { attempts, last_attempt: clock::now(), error: error.clone() });
         }
     }
 }

@@ -13,6 +13,9 @@ use tandem_common::units::format_time;
 use tandem_common::{IndexUuid, Result, feature_level};
 use tandem_following::verify::Difference;
 
+/// How long the verification of one index may take. That of many shards outlasts an attempt of the migration.
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(3_600);
+
 /// How long the attempts may fail under the shortest `drain_timeout`.
 const FAILING_MIN: Duration = Duration::from_secs(5);
 
@@ -83,8 +86,8 @@ async fn verify_once(work: &Work<'_>, name: &str) -> Result<bool> {
     if is_verified {
         return Ok(false);
     }
-    let shards =
-        follower::verify(work.services, &work.context, name, &follower::VerifyOptions { depth: Depth::Counts, task: None }).await?;
+    let options = follower::VerifyOptions { depth: Depth::Counts, task: None };
+    let shards = follower::verify(work.services, &work.context.within(VERIFY_TIMEOUT), name, &options).await?;
     if let Some((shard, difference)) = shards.iter().find_map(|shard| Some((shard.shard, shard.difference?))) {
         return Err(failed(format!(
             "[{name}][{shard}] {}; mend what hides it from searches there, then stop and delete the index here to copy it again",

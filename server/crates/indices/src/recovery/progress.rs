@@ -101,6 +101,11 @@ impl RecoveryProgress {
         };
     }
 
+    /// Returns the bytes of files that the target has.
+    pub(crate) fn bytes_recovered(&self) -> u64 {
+        self.inner.lock().bytes_recovered
+    }
+
     /// Records that the data comes from another cluster.
     pub fn comes_from_leader(&self) {
         self.inner.lock().from_leader = true;

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::env::{clock, fs};
-use tandem_common::{Error, Result, log};
-use tandem_repository::layout::ShardRecord;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::env::fs;
+use tandem_common::{Backoff, Error, Result, log, retry};
+use tandem_repository::layout::{ShardRecord, StoredFile};
 use tandem_repository::{Cipher, Download, Repository};
-use tandem_shard::{CommitFile, CopiedCommit, IncomingFiles, IndexShard, OpenShard};
+use tandem_shard::{CommitFile, CopiedCommit, IncomingFile, IncomingFiles, IndexShard, OpenShard};
 use tandem_state::archive_restores::Replay;
 use tandem_state::snapshots::{FileCount, SnapshotSource};
 use tandem_state::{ClusterState, ShardMetadata};
@@ -19,6 +20,10 @@ use tokio::sync::watch;
 
 /// The pause before a failure is reported. The cluster retries at once, and a short outage should not use up all attempts.
 const FAILURE_PAUSE: Duration = Duration::from_millis(250);
+/// The longest that a copy of files waits for a repository that has stopped answering.
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(600);
+/// The pause between its attempts.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Rebuilds shards from an archive, whose format this crate does not know.
 #[tandem_common::boxed]
@@ -105,8 +110,6 @@ pub async fn copy_commit(
     let ShardRecord { files: stored, checkpoint, op_term, lineage } = record;
     let files: Vec<CommitFile> =
         stored.iter().map(|file| CommitFile { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect();
-    progress.begin(files.len() as u64, files.iter().fold(0, |sum, file| file.length.saturating_add(sum)));
-
     let received = IncomingFiles::default();
     let incoming = blocking::run_in(Lane::Stores, {
         let received = received.clone();
@@ -115,18 +118,47 @@ pub async fn copy_commit(
         move || received.expect(&path, &files)
     })
     .await?;
+    let wanted: Vec<_> = stored.into_iter().zip(incoming).collect();
+
+    // A failure deletes all that has arrived. So a repository that stops answering is waited for as long as the copy has taken so far.
+    let began = clock::now();
+    let mut outage: Option<(u64, Instant)> = None;
+    let should_retry = |error: &Error| {
+        let (arrived, now) = (progress.bytes_recovered(), clock::now());
+        let deadline = match outage {
+            Some((arrived_before, deadline)) if arrived <= arrived_before => deadline,
+            _ => outage.insert((arrived, now + (now - began).min(OUTAGE_TIMEOUT))).1,
+        };
+        let is_of_repository = error.type_name() == "repository_exception" && now + RETRY_PAUSE < deadline;
+        let retries = is_of_repository || matches!(error, Error::ShardNotReady { .. });
+        if retries {
+            log::warn!(shard = %open.shard, %error, "a restore goes on after an error");
+        }
+        retries
+    };
+    retry(Backoff::constant(RETRY_PAUSE), || fetch_missing(repository, &wanted, cipher, progress), should_retry).await?;
+
+    let commit = CopiedCommit { files, checkpoint, op_term, history: lineage.history.clone(), lineage };
+    IndexShard::create_from_files(open, commit, received).await
+}
+
+#[tandem_common::boxed]
+async fn fetch_missing(
+    repository: &Repository,
+    wanted: &[(StoredFile, Arc<IncomingFile>)],
+    cipher: Option<&Cipher>,
+    progress: &RecoveryProgress,
+) -> Result<()> {
+    progress.begin(wanted.len() as u64, wanted.iter().fold(0, |sum, (file, _)| file.length.saturating_add(sum)));
     let mut missing = Vec::new();
-    for (stored, file) in stored.into_iter().zip(incoming) {
-        let owned = Arc::clone(&file);
+    for (stored, file) in wanted {
+        let owned = Arc::clone(file);
         let offset = blocking::run_in(Lane::Stores, move || owned.arrived()).await?;
         progress.add_reused(offset, stored.length);
         if offset < stored.length {
-            missing.push(Download { stored, target: file, offset });
+            missing.push(Download { stored: stored.clone(), target: Arc::clone(file), offset });
         }
     }
-
     let arrived = |count: FileCount| if count.files == 0 { progress.add_bytes(count.bytes) } else { progress.add_file() };
-    repository.fetch_files(&missing, cipher, &arrived).await?;
-    let commit = CopiedCommit { files, checkpoint, op_term, history: lineage.history.clone(), lineage };
-    IndexShard::create_from_files(open, commit, received).await
+    repository.fetch_files(&missing, cipher, &arrived).await
 }

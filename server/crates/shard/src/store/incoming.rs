@@ -46,6 +46,8 @@ struct Partial {
     hasher: BlockHasher,
     /// Open from the first write on, so that a commit of many files needs few descriptors.
     file: Option<File>,
+    /// Whether an earlier process has written its beginning, in which a power cut may have left a hole.
+    is_continued: bool,
 }
 
 impl IncomingFiles {
@@ -144,7 +146,8 @@ impl IncomingFile {
     /// Writes the bytes at `offset`, which must not be beyond what has arrived. The last bytes complete the file.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if the whole file then has a wrong checksum, and is deleted; an I/O error.
+    /// [`Error::Corrupt`] if the whole file then has a wrong checksum, and is deleted. [`Error::ShardNotReady`] instead if an earlier
+    /// process had begun it, because the source is then not to blame. An I/O error.
     pub fn write(&self, offset: u64, bytes: &[u8]) -> Result<()> {
         let mut state = self.state.lock();
         let partial = match &mut *state {
@@ -163,7 +166,7 @@ impl IncomingFile {
         file.write_all_at(bytes, before)?;
         partial.hasher.update(bytes);
 
-        let after = partial.hasher.length();
+        let (after, is_continued) = (partial.hasher.length(), partial.is_continued);
         let settled = if after == self.wanted.length {
             self.complete(std::mem::take(&mut partial.hasher)).map(|()| *state = State::Complete)
         } else if after / SYNC_BYTES > before / SYNC_BYTES {
@@ -176,7 +179,10 @@ impl IncomingFile {
             *state = State::Partial(Partial::default());
             self.remove()?;
         }
-        settled
+        settled.map_err(|error| match error {
+            Error::Corrupt { reason } if is_continued => Error::ShardNotReady { reason: format!("{reason}; it is copied anew") },
+            other => other,
+        })
     }
 
     /// Reads the file that is in the folder, if any, and keeps it if it is or can become the wanted one.
@@ -191,7 +197,7 @@ impl IncomingFile {
             && checksum::read_in_parts(&file, |bytes| hasher.update(bytes)).is_ok();
 
         if is_read && length < self.wanted.length {
-            return Ok(State::Partial(Partial { hasher, file: None }));
+            return Ok(State::Partial(Partial { hasher, file: None, is_continued: true }));
         }
         if is_read && self.complete(hasher).is_ok() {
             return Ok(State::Complete);

@@ -49,9 +49,15 @@ impl Record {
     }
 }
 
-/// Lets the first scrub of a new copy wait a whole interval. Its files were verified as they arrived, or are links to scrubbed ones.
+/// Lets the first scrub of a new copy wait a whole interval. Its files were verified as they arrived, or it is a short-lived branch.
 pub(crate) fn postpone(base: &Path) {
     Record { began_millis: clock::wall_millis(), next: None }.store(base);
+}
+
+/// Gives a store of links the record of their source, so that its files are scrubbed no later than they would have been there.
+pub(crate) fn inherit(source_base: &Path, base: &Path) {
+    let record = checked_file::read(&record_path(source_base)).ok().flatten();
+    record.unwrap_or(Record { began_millis: 0, next: None }).store(base);
 }
 
 /// A scrub in progress. It pins no file, because it may take hours: it passes over those that a merge has replaced.

@@ -214,3 +214,12 @@ async fn a_scrub_goes_on_after_a_restart_and_then_waits_for_its_interval() {
     assert!(before > 0 && after > 0 && (before + after).abs_diff(size) < size / 10, "{before} and {after} of {size}");
     assert_eq!(scrub(unthrottled()).await, 0);
 }
+
+#[tokio::test]
+async fn a_clone_is_scrubbed_when_its_source_would_have_been() {
+    let store = LargeStore::new().await;
+    let (source, file) = (store.open().await.unwrap(), store.file(".store"));
+    flip(&file, 3 * BLOCK_BYTES);
+    let clone = source.link_store(OpenShard { path: store.0.path().join("clone"), ..store.open_shard() }).await.unwrap();
+    assert!(matches!(clone.scrub(Duration::from_secs(3_600), &unthrottled()).await, Err(Error::Corrupt { .. })));
+}

@@ -1,6 +1,6 @@
 //! Copies of a commit's files: what they read, how they go on after an interruption, and what they refuse.
 
-use super::damage::{LargeStore, flip, names};
+use super::damage::{LargeStore, flip};
 use super::follower::{copy, send};
 use super::*;
 use std::collections::HashSet;
@@ -77,7 +77,8 @@ async fn what_was_damaged_between_two_attempts_is_copied_again() {
         let victim = target().path.join("index").join(&stored_fields(&lease).name);
         flip(&victim, 100);
         if percent < 100 {
-            assert!(names(&send_part(&lease, there.path(), 100).unwrap_err(), &victim), "it shows when the file is complete");
+            let error = send_part(&lease, there.path(), 100).unwrap_err();
+            assert!(error.is_retryable() && error.to_string().contains(victim.to_str().unwrap()), "it shows at the end: {error}");
         }
         assert!(send_part(&lease, there.path(), 100).unwrap() >= stored_fields(&lease).length);
 
