@@ -14,7 +14,8 @@ const DOCUMENTS: u64 = 3_000;
 
 /// Fills one segment with about 12 MB that do not compress, and returns the size of the primary.
 fn load(node: &TestNode, replicas: u32) -> u64 {
-    let index = json!({"settings": {"number_of_replicas": replicas, "refresh_interval": -1}, "mappings": {"dynamic": false}});
+    let index =
+        json!({"settings": {"number_of_replicas": replicas, "refresh_interval": -1}, "mappings": {"dynamic": false}});
     node.must(200, "PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&index));
     let word = |n: u64| format!("{:016x}", tandem_common::hash::murmur3(&n.to_le_bytes()));
     let line = |id: u64| {
@@ -69,10 +70,15 @@ fn a_bootstrap_goes_on_after_an_outage_of_the_leader() {
     copy_half(&leader, &follower, size);
     leader.kill();
     eventually(LIMIT, "the attempt fails", || follower.log().contains("copying a shard from its leader failed"));
+    // The leader's opening reads its translog, which is no part of the copy.
+    follower.pause();
     leader.restart();
+    eventually(LIMIT, "the leader is back", || has(&leader, INDEX, "0"));
+    let before = leader.bytes_read();
+    follower.resume();
     eventually(LIMIT, "the copy ends", || has(&follower, INDEX, "0"));
 
-    let (sent, read_again) = (leader.bytes_read(), follower.bytes_read());
+    let (sent, read_again) = (leader.bytes_read() - before, follower.bytes_read());
     assert!(sent < size * 7 / 10 && read_again < size / 4, "{sent} and {read_again} of {size} bytes");
     level(&follower, INDEX, DOCUMENTS as i64 - 1);
     assert_equal(&follower, &format!("/_plugins/_replication/{INDEX}"));

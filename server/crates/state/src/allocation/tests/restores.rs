@@ -5,8 +5,8 @@ use crate::allocation::next_retry;
 use crate::archive_restores::ArchivePoint;
 use crate::command::snapshots::{FromArchive, SnapshotCommand, StartRestore};
 use crate::command::{Command, DeleteIndex, NodeLeft, Reroute, ShardFailed, UpdateIndexSettings};
-use crate::snapshots::RepositoryMetadata;
-use crate::{AliasMetadata, ClusterState, CopyState, IndexMetadata};
+use crate::snapshots::{RepositoryMetadata, SnapshotSource};
+use crate::{AliasMetadata, ClusterState, CopyState, IndexMetadata, IndexOrigin};
 use std::collections::BTreeSet;
 use tandem_common::{IndexUuid, SessionId, Settings, feature_level};
 
@@ -22,7 +22,15 @@ fn indices(described: &[&str]) -> Vec<IndexMetadata> {
             let is_write_index = word.ends_with('*').then_some(true);
             (word.trim_end_matches('*').to_owned(), AliasMetadata { is_write_index, ..AliasMetadata::default() })
         };
-        indices.push(IndexMetadata { creation_date, aliases: words.map(alias).collect(), ..IndexMetadata::clone(&source.indices[name]) });
+        let (repository, snapshot, restore) = ("r".into(), "t".into(), "id".into());
+        let from = SnapshotSource { repository, snapshot, index: name.into(), record: String::new(), restore, replay: None };
+        let origin = IndexOrigin::Snapshot(Box::new(from));
+        indices.push(IndexMetadata {
+            creation_date,
+            origin,
+            aliases: words.map(alias).collect(),
+            ..IndexMetadata::clone(&source.indices[name])
+        });
     }
     indices
 }
