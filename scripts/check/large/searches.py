@@ -57,11 +57,11 @@ def lookups(cluster: Cluster, sources: tuple[str, str]) -> dict[str, tuple[Calla
         return pick(json.loads(sources[0])), pick(json.loads(sources[1]))
 
     return {
-        "term query": (lambda value: find({"term": {"event.ingested": value}}), values(lambda source: source["event"]["ingested"])),
+        "term query": (lambda value: find({"term": {"event.id": value}}), values(lambda source: source["event"]["id"])),
         "match query": (lambda value: find({"match": {"message": value}}), values(lambda source: source["message"].split()[-1])),
         "sorted term query": (
-            lambda value: find({"term": {"event.id": value}}, sort={"aws.cloudwatch.ingestion_time": "desc"}),
-            values(lambda source: source["event"]["id"]),
+            lambda value: find({"term": {"agent.id": value}}, sort={"aws.cloudwatch.ingestion_time": "desc"}),
+            values(lambda source: source["agent"]["id"]),
         ),
     }
 
