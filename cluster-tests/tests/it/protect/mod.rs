@@ -1,5 +1,6 @@
 //! `tandem protect`, and the protected clusters that other tests start from.
 
+mod capacity;
 mod certificates;
 mod command;
 mod contexts;

@@ -120,6 +120,12 @@ async fn plan_pair(arguments: &Arguments, clusters: &[Cluster]) -> Result<(Share
             old.cluster_name
         ));
     }
+    for old in found.iter().take(2).filter(|cluster| cluster.asynchronous.is_some() && cluster.facts.get("tier_demands").is_none()) {
+        crate::complain(&format!(
+            "{} runs release 0.12, so the plan may miss that the standby lacks disk space or a tier. Check both yourself",
+            old.cluster_name
+        ));
+    }
     let is_paired = found.iter().take(2).any(|cluster| cluster.without_standby.is_some() || cluster.asynchronous == Some(true));
     let mut choices = Choices { without_standby: arguments.without_standby.clone(), asynchronous: arguments.asynchronous };
     if choices.without_standby.is_none() && !choices.asynchronous && !is_paired && std::io::stdin().is_terminal() {

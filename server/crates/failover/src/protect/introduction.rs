@@ -1,6 +1,7 @@
 //! What a cluster says of itself, so that the others can trust it, reach it, and tell what it has.
 
 use super::inventory::Inventory;
+use super::tiers::{self, TierDemand};
 use super::{GROUP, PRIVILEGE, WithoutStandby, group};
 use serde::{Deserialize, Serialize};
 use tandem_action::certificates::trusted;
@@ -55,6 +56,8 @@ pub struct Facts {
     pub(super) indices: usize,
     /// `None` from release 0.11.
     pub(super) inventory: Option<Inventory>,
+    /// The allocation filters of its policies and templates; `None` up to release 0.12, which the command line looks for.
+    pub(super) tier_demands: Option<Vec<TierDemand>>,
     pub(super) definitions: Option<Digests>,
     pub(super) group: Option<Standing>,
 }
@@ -108,6 +111,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
         nodes_dn: certificates.nodes_dn,
         indices: state.indices.values().filter(|index| whole.covers(index) && !whole.rule.takes_saved_objects(&index.name)).count(),
         inventory,
+        tier_demands: Some(tiers::demands(&state)),
         definitions: Some(Digests::of(&state)),
         group: own.map(|own| Standing {
             peer: own.peer.clone(),

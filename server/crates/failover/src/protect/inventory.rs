@@ -1,12 +1,13 @@
 //! The indices of a cluster with their sizes, and which of them it gives up by becoming the standby of another.
 
 use super::group::listed;
-use super::{Request, Share};
+use super::{Request, Share, tiers};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::requests::primary_stats;
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
 use tandem_common::units::format_bytes;
-use tandem_common::{Context, HistoryId};
+use tandem_common::{Context, HistoryId, Settings};
 use tandem_following::{CcrServices, retired};
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, IndexState};
@@ -16,9 +17,15 @@ use tandem_state::{ClusterState, IndexState};
 pub(super) struct Inventory(BTreeMap<String, IndexSummary>);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct IndexSummary {
+pub(super) struct IndexSummary {
     /// The size of its primaries; `None` unless all have reported.
-    bytes: Option<u64>,
+    pub(super) bytes: Option<u64>,
+    /// The size of each primary without its translog. Empty if `bytes` is `None`, and from release 0.12.
+    #[serde(default)]
+    pub(super) shard_bytes: Vec<u64>,
+    /// The settings that give a follower its replicas and its nodes; empty from release 0.12.
+    #[serde(default)]
+    pub(super) placement: Settings,
     /// The history of its first shard, and the one that this has forked from.
     histories: Vec<HistoryId>,
     /// How many operations its primaries have ever taken.
@@ -29,6 +36,11 @@ struct IndexSummary {
 }
 
 impl IndexSummary {
+    /// Returns the index of that name if it shares a history with this one. The same name is not enough for a delta resync.
+    fn relative_in<'a>(&self, theirs: Option<&'a Inventory>, name: &str) -> Option<&'a Self> {
+        theirs?.0.get(name).filter(|other| other.histories.iter().any(|history| self.histories.contains(history)))
+    }
+
     /// Whether a related index is known to have every operation of this one.
     fn is_contained_in(&self, other: &Self) -> bool {
         let mut shared = other.operations;
@@ -58,6 +70,15 @@ impl Inventory {
             let sizes =
                 (0..index.number_of_shards()).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes + copy.stats.translog_bytes));
             let bytes = sizes.sum::<Option<u64>>().or_else(|| closed_sizes.get(&index.uuid).copied());
+            let shards = index.number_of_shards();
+            let stores: Option<Vec<u64>> = (0..shards).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes)).collect();
+            // Of a closed index, only the total is known.
+            let shard_bytes = stores.or_else(|| Some(vec![bytes? / u64::from(shards); shards as usize])).unwrap_or_default();
+            let mut placement = tiers::replicated_filters(index);
+            placement.set(NUMBER_OF_REPLICAS.key, index.number_of_replicas().to_string());
+            if let Some(range) = AUTO_EXPAND_REPLICAS.explicit_text(&index.settings) {
+                placement.set(AUTO_EXPAND_REPLICAS.key, range);
+            }
             let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());
             let histories = index.shards.iter().take(1).map(|shard| shard.history.clone()).chain(parent).collect();
             let operations = (0..index.number_of_shards()).filter_map(primary).map(|copy| copy.stats.max_seq_no + 1).sum();
@@ -65,10 +86,27 @@ impl Inventory {
             let operations_at_fork = forks.map(|fork| fork.last.0 + 1).sum();
             inventory.0.insert(
                 index.name.clone(),
-                IndexSummary { bytes, histories, operations, operations_at_fork, created_millis: index.creation_date },
+                IndexSummary {
+                    bytes,
+                    shard_bytes,
+                    placement,
+                    histories,
+                    operations,
+                    operations_at_fork,
+                    created_millis: index.creation_date,
+                },
             );
         }
         inventory
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &IndexSummary)> {
+        self.0.iter()
+    }
+
+    /// Returns the names of the indices that share a history with their namesakes in `theirs`.
+    pub(super) fn related_to(&self, theirs: Option<&Self>) -> BTreeSet<String> {
+        self.0.iter().filter(|(name, own)| own.relative_in(theirs, name).is_some()).map(|(name, _)| name.clone()).collect()
     }
 
     fn known_bytes(&self) -> u64 {
@@ -104,10 +142,7 @@ impl Inventory {
             return;
         }
         share.warnings.push(format!("These indices of {here} take the state of those in {leader}, or are retired: {}.", self.list()));
-        // The same name is not enough for a delta resync.
-        let related = |name: &String, own: &IndexSummary| {
-            theirs?.0.get(name).filter(|other| other.histories.iter().any(|history| own.histories.contains(history)))
-        };
+        let related = |name: &String, own: &IndexSummary| own.relative_in(theirs, name);
         let has_common_history = self.0.iter().any(|(name, own)| related(name, own).is_some());
         self.0.retain(|name, own| related(name, own).is_none_or(|other| !own.is_contained_in(other)));
         // A former standby that is named as the leader is about as large as production, and only older.

@@ -4,11 +4,14 @@
 //! works out its own [`Share`] from what it has now, so no cluster acts on the word of another, no secret changes hands, and nothing is
 //! remembered between requests: repeating one does what is left. The standby comes last, since it puts the group.
 
+mod capacity;
 mod group;
 mod introduction;
 mod inventory;
 pub(crate) mod links;
 mod request;
+mod room;
+mod tiers;
 
 pub use introduction::{Facts, Introduction, introduce};
 pub use request::{Request, WithoutStandby};
@@ -16,6 +19,7 @@ pub use request::{Request, WithoutStandby};
 use crate::groups;
 use inventory::Inventory;
 use links::Links;
+use std::collections::BTreeSet;
 use tandem_action::security::caller::require_full_admin;
 use tandem_api::pair_setup::{PairRole as Role, ProtectionShareJson as Share};
 use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
@@ -102,8 +106,14 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
         let refusal = state.check_room_for(&group::whole_cluster()).err();
         share.obstacles.extend(refusal.map(|error| format!("In {}, {error}.", state.cluster_name)));
     }
-    if is_new && role == Role::Standby {
-        Inventory::measure(services, context, &state, &group::whole_cluster()).await.add_to_plan(request, &mut share);
+    if role == Role::Standby {
+        let mut related = BTreeSet::new();
+        if is_new {
+            let inventory = Inventory::measure(services, context, &state, &group::whole_cluster()).await;
+            related = inventory.related_to(request.leader.facts.inventory.as_ref());
+            inventory.add_to_plan(request, &mut share);
+        }
+        capacity::check(services, context, &state, request, &related, &mut share).await;
     }
     let group = if role == Role::Standby { group::Change::plan(&state, context, request, &links, &mut share) } else { None };
     let members = state.followed_group(GROUP).map(|group| state.followers_of(group)).unwrap_or_default();
