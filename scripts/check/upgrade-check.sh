@@ -39,6 +39,8 @@ check() {
   if [[ $lacking == 0 ]]; then
     for of_level_12 in alter:: archive:: command_line:: mappings:: pair:: vectors::; do tests+=(--skip "$of_level_12"); done
   fi
+  # The overrides of a group are tested with the last release that carried them over.
+  if [[ $1 != "$previous" && ${tests[0]} == --skip ]]; then tests+=(--skip overrides::); fi
   echo "upgrade: from $1"
   PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${tests[@]}"
 }

@@ -14,8 +14,7 @@ const DOCUMENTS: u64 = 3_000;
 
 /// Fills one segment with about 12 MB that do not compress, and returns the size of the primary.
 fn load(node: &TestNode, replicas: u32) -> u64 {
-    let index =
-        json!({"settings": {"number_of_replicas": replicas, "refresh_interval": -1}, "mappings": {"dynamic": false}});
+    let index = json!({"settings": {"number_of_replicas": replicas, "refresh_interval": -1}, "mappings": {"dynamic": false}});
     node.must(200, "PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&index));
     let word = |n: u64| format!("{:016x}", tandem_common::hash::murmur3(&n.to_le_bytes()));
     let line = |id: u64| {

@@ -9,6 +9,7 @@ mod field_names;
 mod groups;
 mod mappings;
 mod migration;
+mod overrides;
 mod pair;
 mod too_old;
 mod vectors;

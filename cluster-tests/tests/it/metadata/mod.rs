@@ -13,6 +13,7 @@ mod further_followers;
 mod left_behind;
 mod old_leader;
 mod outage;
+mod overrides;
 mod placement;
 mod replacements;
 mod retired;

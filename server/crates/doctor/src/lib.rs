@@ -19,6 +19,7 @@ mod followers;
 mod lost_writes;
 mod notes;
 mod old_tokens;
+mod overrides;
 mod pending;
 mod readiness;
 mod replication;
@@ -62,6 +63,7 @@ fn examine(facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     followers::check(facts, lag_max, &mut report);
     synchronous::check(facts, &mut report);
     readiness::check(facts, &mut report);
+    overrides::check(facts, &mut report);
     pending::check(facts, &mut report);
     copies::check(facts, &mut report);
     lost_writes::check(facts, &mut report);

@@ -143,9 +143,9 @@ fn advise_fewer_replicas(indices: &[&str], facts: &Facts, report: &mut Report) {
         let wanted =
             indices.iter().filter(|index| group.has(index)).map(|index| number(&facts.health["indices"][*index]["number_of_replicas"]));
         let Some(wanted) = wanted.max() else { continue };
-        // A switchover takes the group's settings to the other cluster, where a fixed number would cost replicas.
+        // With a fixed number, the cluster would get no replicas when it grows.
         report.advise(&format!(
-            "All followers in the group {} then get as many replicas as fit, up to {wanted}. {} keeps its own while it leads.",
+            "All followers in the group {} then get as many replicas as fit, up to {wanted}. {} keeps its own.",
             group.name,
             group.peer()
         ));

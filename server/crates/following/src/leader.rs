@@ -151,7 +151,7 @@ fn primaries_active(state: &ClusterState, index: &IndexMetadata) -> bool {
 async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wire::DescribeIndexResponse> {
     let state = services.cluster.state();
     Ok(wire::DescribeIndexResponse {
-        metadata: to_bytes(index)?,
+        metadata: to_bytes(&index.without_overrides())?,
         primaries_active: primaries_active(&state, index),
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),

@@ -711,6 +711,7 @@ mod tests {
             shards: vec![shard],
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
+            shared_settings: Default::default(),
             stays_replicated: false,
         };
         let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));

@@ -91,8 +91,18 @@ pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(Stri
     attributes.into_iter().map(of).collect()
 }
 
-/// The health and counts of one shard.
-pub fn of_shard(copies: &[ShardRouting]) -> (Health, CopyCounts) {
+/// Returns how many copies of each shard the health of an index asks for, if that is fewer than its settings do.
+///
+/// A standby takes the number of replicas from its leader, which may have more nodes. It keeps that number, so that it gets the replicas
+/// when nodes join, but it is not unhealthy for being small.
+pub fn copies_max(state: &ClusterState, index: &IndexMetadata) -> Option<usize> {
+    let is_on_standby = state.group_of_follower(&index.name).is_some_and(|group| group.options.standby);
+    is_on_standby.then(|| state.nodes.values().filter(|node| node.is_data()).count())
+}
+
+/// The health and counts of one shard. Beyond [`copies_max`], replicas that have never had a node are left out. One that has lost its
+/// node still counts, because the cluster has then shrunk.
+pub fn of_shard(copies: &[ShardRouting], copies_max: Option<usize>) -> (Health, CopyCounts) {
     let mut counts = CopyCounts::default();
     // A relocation target does not count as an extra copy.
     let counted = || copies.iter().filter(|copy| !copy.is_target());
@@ -111,9 +121,15 @@ pub fn of_shard(copies: &[ShardRouting]) -> (Health, CopyCounts) {
             }
         }
     }
+
+    let never_placed = counted().filter(|copy| !copy.primary && copy.unassigned.as_ref().is_some_and(|why| why.last_node.is_none()));
+    let never_placed = never_placed.filter(|copy| copy.state == CopyState::Unassigned).count();
+    let surplus = copies_max.map_or(0, |most| counted().count().saturating_sub(most)).min(never_placed);
+    counts.unassigned -= u32::try_from(surplus).unwrap_or(0);
+
     let health = if counts.active_primary == 0 {
         Health::Red
-    } else if counts.active as usize == counted().count() {
+    } else if counts.active as usize + surplus == counted().count() {
         Health::Green
     } else {
         Health::Yellow
@@ -125,8 +141,9 @@ pub fn of_shard(copies: &[ShardRouting]) -> (Health, CopyCounts) {
 pub fn of_index(state: &ClusterState, index: &IndexMetadata) -> (Health, CopyCounts) {
     let mut total = CopyCounts::default();
     let mut worst = Health::Green;
+    let copies_max = copies_max(state, index);
     for copies in state.shards(&index.uuid) {
-        let (health, counts) = of_shard(copies);
+        let (health, counts) = of_shard(copies, copies_max);
         worst = worst.min(health);
         total.add(counts);
     }

@@ -39,9 +39,13 @@ pub struct IndexMetadata {
     /// The rollovers of this index, by alias or data stream.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub rollover_info: BTreeMap<String, super::streams::RolloverInfo>,
-    /// The keys of the allocation filters that were overridden when the index was promoted. Its followers keep their own for these.
+    /// The keys of the allocation filters that were overridden when the index was promoted, and of other overridden settings that have no
+    /// shared value. Its followers keep their own for these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub own_filters: Vec<String>,
+    /// The values that other clusters get for the settings that a group has [overridden](crate::overrides) here. Null stands for none.
+    #[serde(default, skip_serializing_if = "Settings::is_empty")]
+    pub shared_settings: Settings,
     /// Whether the patterns of groups and rules match the index although it is hidden, because it was replicated before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_replicated: bool,

@@ -41,6 +41,7 @@ pub mod nesting;
 pub mod node_filters;
 pub mod notifications;
 pub mod operations;
+pub mod overrides;
 pub mod pair_removal;
 pub mod pause_cause;
 mod persistent_task;
@@ -129,6 +130,9 @@ pub struct ClusterState {
     /// Replication groups, by name.
     #[serde(default)]
     pub groups: BTreeMap<String, Arc<groups::Group>>,
+    /// By group, the overrides that it had on reaching feature level 13 if its leader had changed by then. See [`overrides::suspects`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub suspect_overrides: BTreeMap<String, Settings>,
     /// The newest state of its leader that each group and rule has taken anything from, by [`FollowRule::position_key`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub leader_positions: BTreeMap<String, lineage::StatePosition>,

@@ -13,7 +13,7 @@ fn attribute_of(key: &str) -> Option<&str> {
     filters.iter().find_map(|filter| key.strip_prefix(filter.prefix()))
 }
 
-fn is_filter(key: &str) -> bool {
+pub(crate) fn is_filter(key: &str) -> bool {
     attribute_of(key).is_some()
 }
 
@@ -31,12 +31,6 @@ pub(crate) fn overridden(overrides: &Settings) -> Vec<String> {
 pub(crate) fn stays_with(leader: &IndexMetadata, key: &str) -> bool {
     // A null override may end in a wildcard.
     names_nodes(key) || leader.own_filters.iter().any(|own| pattern::matches(own, key))
-}
-
-/// Returns the overrides of another cluster with the filters of `own` in place of its own.
-pub fn replaced(foreign: &Settings, own: &Settings) -> Settings {
-    let kept = foreign.iter().filter(|(key, _)| !is_filter(key)).chain(own.iter().filter(|(key, _)| is_filter(key)));
-    kept.map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
 
 /// Returns the filters among the settings of an index or a template as text, if no data node of this cluster satisfies them.

@@ -330,8 +330,9 @@ fn index_health(services: &Services, state: &ClusterState, index: &IndexMetadata
     let mut shards = BTreeMap::new();
     let mut counts = ShardCounts::default();
     let mut worst = HealthStatus::Green;
+    let copies_max = health::copies_max(state, index);
     for (number, copies) in (0u32..).zip(state.shards(&index.uuid)) {
-        let (mut status, mut of_shard) = health_of(copies);
+        let (mut status, mut of_shard) = health_of(copies, copies_max);
         // A primary of this node serves only once it is active under its term.
         let open = index.state == IndexState::Open;
         let here = copies.iter().any(|copy| copy.primary && copy.node.as_ref() == Some(&services.cluster.local_node().id));
@@ -352,8 +353,8 @@ fn index_health(services: &Services, state: &ClusterState, index: &IndexMetadata
     }
 }
 
-fn health_of(copies: &[tandem_state::ShardRouting]) -> (HealthStatus, ShardCounts) {
-    let (status, counts) = health::of_shard(copies);
+fn health_of(copies: &[tandem_state::ShardRouting], copies_max: Option<usize>) -> (HealthStatus, ShardCounts) {
+    let (status, counts) = health::of_shard(copies, copies_max);
     let counts = ShardCounts {
         active_primary: counts.active_primary,
         active: counts.active,

@@ -260,6 +260,7 @@ impl<'a> Plan<'a> {
             shards: record.shards.iter().map(shard_of).collect(),
             rollover_info: record.rollover_info,
             own_filters: Vec::new(),
+            shared_settings: Default::default(),
             stays_replicated: false,
         })
     }

@@ -109,6 +109,8 @@ pub struct GroupDetailsJson {
     pub progress: Option<GroupProgressJson>,
     pub retired: Option<Vec<RetiredJson>>,
     pub missing: Option<Named<String>>,
+    /// The overrides that an earlier release may have carried to both clusters, each with the indices that still have its value.
+    pub suspect_overrides: Option<Named<Vec<String>>>,
 }
 
 #[response]

@@ -184,6 +184,7 @@ impl Selection<'_> {
             shards: shards.collect(),
             rollover_info: archived.rollover_info.clone(),
             own_filters: Vec::new(),
+            shared_settings: Default::default(),
             stays_replicated: false,
         };
         Ok(Ok(Restored { index, archived: Arc::clone(archived), asked, mark, managed: then.managed.get(uuid).cloned() }))

@@ -57,6 +57,7 @@ fn state() -> ClusterState {
         shards: vec![ShardMetadata { primary_term: TERM, in_sync: [AllocationId("c".into())].into(), history: HistoryId("h".into()) }],
         rollover_info: BTreeMap::new(),
         own_filters: Vec::new(),
+        shared_settings: Default::default(),
         stays_replicated: false,
     };
     ClusterState { indices: [("a".to_owned(), Arc::new(index))].into_iter().collect(), ..ClusterState::default() }

@@ -90,6 +90,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         origin: IndexOrigin::Empty,
         rollover_info: BTreeMap::new(),
         own_filters: Vec::new(),
+        shared_settings: Default::default(),
         stays_replicated: false,
     };
     let cluster_uuid = state["cluster_uuid"].as_str().unwrap_or_default().to_owned();

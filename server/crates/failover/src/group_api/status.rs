@@ -31,6 +31,8 @@ pub struct GroupStatus {
     pub progress: GroupProgress,
     /// The indices that the group has retired in this cluster.
     pub retired: Vec<tandem_following::retired::RetiredIndex>,
+    /// See [`tandem_state::overrides::suspects`].
+    pub suspect_overrides: Vec<(String, Vec<String>)>,
     /// `tandem.synchronous`.
     pub synchronous: Option<synchronous::GroupSynchronous>,
     /// `tandem.delay`.
@@ -77,7 +79,9 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     let assessment = assess(&services.cluster.state(), &group, &seen);
     let status = assessment.activity(&group, task);
     let protection = assessment.summary();
+    let suspect_overrides = tandem_state::overrides::suspects(&services.cluster.state(), &group);
     Ok(GroupStatus {
+        suspect_overrides,
         group,
         status,
         protection,

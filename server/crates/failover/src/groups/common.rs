@@ -100,6 +100,7 @@ pub(super) mod tests {
             shards: vec![shard; shards],
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
+            shared_settings: Default::default(),
             stays_replicated: false,
         }
     }

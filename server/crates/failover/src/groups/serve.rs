@@ -233,7 +233,7 @@ impl<'a> Asked<'a> {
             aliases_version: index.aliases_version,
             mapping_version: index.mapping.version,
             write_aliases: write_aliases.map_or_else(|| tandem_following::write_aliases::of(index), <[String]>::to_vec),
-            metadata: if has_metadata { to_bytes(index)? } else { bytes::Bytes::new() },
+            metadata: if has_metadata { to_bytes(&index.without_overrides())? } else { bytes::Bytes::new() },
         })
     }
 }

@@ -16,7 +16,7 @@ use tandem_following::rules::{self, RuleRequest};
 use tandem_state::lead::Record;
 use tandem_state::operations::{Definition, Kind, Operation, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::view::SyncState;
-use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta, node_filters};
+use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta};
 
 /// A follower that is at most this many seconds behind is close enough to stop the writes for the rest.
 const CLOSE_SECONDS: f64 = 2.0;
@@ -65,9 +65,10 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
         options.apply_delay = Duration::ZERO;
     }
     let settings = match own {
-        Some(own) => node_filters::replaced(&rule.settings, &own.rule.settings),
-        None if operation.kind == Kind::Handover => node_filters::replaced(&rule.settings, &Settings::new()),
-        // A rebuilt cluster gets back the filters that it had, and none of the leader's.
+        // Overrides stay with the cluster that they were set for.
+        Some(own) => own.rule.settings.clone(),
+        None if operation.kind == Kind::Handover => Settings::new(),
+        // A rebuilt cluster gets back the overrides that it had, and none of the leader's.
         None => rule.settings,
     };
     let rule = RuleRequest {

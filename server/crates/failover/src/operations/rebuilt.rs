@@ -15,10 +15,10 @@ use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTE
 use tandem_common::{Backoff, Context, Error, Reconciler, Result, Settings, feature_level, log, retry};
 use tandem_following::{CcrServices, names, roles};
 use tandem_indices::history::guard::{Follower, VALIDATE};
+use tandem_state::ClusterState;
 use tandem_state::command::operations::OperationCommand;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::operations::{Definition, Operation};
-use tandem_state::{ClusterState, node_filters};
 
 /// When a definition is sent again that the leader has not taken.
 const TELL_AGAIN: Duration = Duration::from_secs(30);
@@ -104,7 +104,7 @@ fn definition_for(state: &ClusterState, caller: &Peer, name: &str) -> Option<Def
     // A leader that was never promoted knows the roles only from the lead record.
     let rule = Arc::make_mut(&mut own.group.rule);
     rule.roles = rule.roles.take().or_else(|| state.leads.record(name)?.terms.roles.clone());
-    rule.settings = node_filters::replaced(&rule.settings, &Settings::new());
+    rule.settings = Settings::new();
     let Some(mut left) = left.filter(|left| left.group.promotions == group.promotions) else { return Some(own) };
     if own.witness.is_some() && group.peer.name == caller.name {
         (left.group.options.failover, left.witness) = (own.group.options.failover, own.witness);

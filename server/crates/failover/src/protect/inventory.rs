@@ -74,9 +74,10 @@ impl Inventory {
             let stores: Option<Vec<u64>> = (0..shards).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes)).collect();
             // Of a closed index, only the total is known.
             let shard_bytes = stores.or_else(|| Some(vec![bytes? / u64::from(shards); shards as usize])).unwrap_or_default();
+            let shared = index.without_overrides();
             let mut placement = tiers::replicated_filters(index);
-            placement.set(NUMBER_OF_REPLICAS.key, index.number_of_replicas().to_string());
-            if let Some(range) = AUTO_EXPAND_REPLICAS.explicit_text(&index.settings) {
+            placement.set(NUMBER_OF_REPLICAS.key, shared.number_of_replicas().to_string());
+            if let Some(range) = AUTO_EXPAND_REPLICAS.explicit_text(&shared.settings) {
                 placement.set(AUTO_EXPAND_REPLICAS.key, range);
             }
             let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());

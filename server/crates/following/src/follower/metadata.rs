@@ -115,6 +115,7 @@ mod tests {
             shards: Vec::new(),
             rollover_info: Default::default(),
             own_filters: Vec::new(),
+            shared_settings: Default::default(),
             stays_replicated: false,
         }
     }

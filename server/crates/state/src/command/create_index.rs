@@ -68,6 +68,7 @@ impl CreateIndex {
             origin: self.origin.clone(),
             shards: self.histories.iter().map(shard).collect(),
             own_filters: Vec::new(),
+            shared_settings: Default::default(),
             stays_replicated: false,
         };
         replicas::expand(&mut index, &replicas::DataNodes::of(state));

@@ -19,9 +19,26 @@ pub(super) fn take_mapping(state: &mut ClusterState, name: &str, leader: &IndexM
 
 /// Applies the settings, with the follower's overrides. The replica count is unchanged if `facts` is `None` or more replicas do not fit.
 pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>, name: &str, leader: &IndexMetadata) {
-    if state.replications.get(name).is_some_and(|entry| entry.taken.is_some()) {
+    let is_member = state.replications.get(name).is_some_and(|entry| entry.taken.is_some());
+    if is_member {
         take_state(state, name, leader);
     }
+    change_settings(state, facts, name, leader);
+    if is_member && state.feature_level >= feature_level::OVERRIDES_BY_CLUSTER {
+        remember_replaced_values(state, name, leader);
+    }
+}
+
+fn remember_replaced_values(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
+    let Some(entry) = state.replications.get(name) else { return };
+    let replaced = crate::overrides::replaced_values(&leader.settings, &entry.overrides);
+    if let Some(index) = state.indices.get_mut(name).filter(|index| index.shared_settings != replaced).map(Arc::make_mut) {
+        index.shared_settings = replaced;
+        index.settings_version += 1;
+    }
+}
+
+fn change_settings(state: &mut ClusterState, facts: Option<&mut Facts>, name: &str, leader: &IndexMetadata) {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get_mut(name)) else { return };
     let mut changes = match entry.taken {
         Some(_) => leader.changes_for_member(&entry.overrides, &index.settings),

@@ -75,6 +75,9 @@ impl NodeJoined {
             let snapshots = Arc::make_mut(&mut state.snapshots);
             snapshots.inherited_folders = snapshots.folders_in_doubt();
         }
+        if level_before < feature_level::OVERRIDES_BY_CLUSTER && state.feature_level >= feature_level::OVERRIDES_BY_CLUSTER {
+            crate::overrides::begin_keeping(state);
+        }
         if state.feature_level >= feature_level::INCARNATIONS {
             self.begin_incarnation(state);
         }

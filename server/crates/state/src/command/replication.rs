@@ -339,6 +339,9 @@ impl StopReplication {
         if state.feature_level >= tandem_common::feature_level::FOLLOWER_PLACEMENT {
             index.own_filters = crate::node_filters::overridden(&entry.overrides);
         }
+        if state.feature_level >= tandem_common::feature_level::OVERRIDES_BY_CLUSTER && entry.taken.is_some() {
+            index.own_filters.extend(crate::overrides::with_unknown_value(index, &entry));
+        }
         index.origin = IndexOrigin::Empty;
         for (shard, history) in index.shards.iter_mut().zip(&self.histories) {
             shard.history = history.clone();

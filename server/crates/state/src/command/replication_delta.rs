@@ -95,6 +95,7 @@ impl FollowAgain {
         Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, leader);
         index.settings_version += 1;
         index.own_filters.clear();
+        index.shared_settings = Settings::new();
         let own_mapping = Arc::clone(&index.mapping);
         index.replace_mapping(&self.mapping);
         let keeps_mapping = state.feature_level >= feature_level::RESYNC_IN_PLACE && index.mapping == own_mapping;

@@ -74,6 +74,7 @@ impl UpdateIndexSettings {
             };
             let index = Arc::make_mut(index);
             Arc::make_mut(&mut index.settings).apply(&changes);
+            index.end_overrides(&changes);
             index.note_hiding(staying.contains(&index.uuid));
             index.settings_version += 1;
             replicas::expand(index, &data_nodes);

@@ -68,8 +68,10 @@ pub(super) fn group_status_json(status: &GroupStatus, two_leaders: Option<Vec<Sp
         progress: group.is_followed().then(|| group_progress_json(status)),
         retired: non_empty(status.retired.iter().map(retired_json)),
         missing: non_empty(group.missing.clone()),
+        suspect_overrides: non_empty(status.suspect_overrides.clone()),
     };
-    let has_details = details.progress.is_some() || details.retired.is_some() || details.missing.is_some();
+    let has_details =
+        details.progress.is_some() || details.retired.is_some() || details.missing.is_some() || details.suspect_overrides.is_some();
     let of_index = |index: &ReplicationStatus| match group.is_followed() {
         true => status_json(index, verbose),
         false => bare_status_json(status.status),

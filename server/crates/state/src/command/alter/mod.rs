@@ -138,7 +138,7 @@ impl StartAlter {
         if let Some(target) = state.indices.get_mut(&self.target.name).map(Arc::make_mut) {
             target.shards.iter_mut().for_each(|shard| shard.primary_term = first_primary_term);
             target.stays_replicated = source.stays_replicated;
-            target.own_filters.clone_from(&source.own_filters);
+            target.inherit_overrides(&source);
         }
         let alter = Alter {
             source: self.source.clone(),

@@ -237,6 +237,7 @@ fn remove(state: &mut ClusterState, name: &str) {
     let Some(group) = state.groups.get(name).cloned() else { return };
     let members: Vec<IndexUuid> = state.members_of(&group).into_iter().map(|index| index.uuid.clone()).collect();
     state.groups.remove(name);
+    state.suspect_overrides.remove(name);
     // A wait that has outlived the option `synchronous` is that of a follower which has not answered, and may have been promoted.
     let keeps_waits = !group.options.synchronous && state.feature_level >= feature_level::FENCE_GUARD;
     if !group.is_followed() && !keeps_waits {

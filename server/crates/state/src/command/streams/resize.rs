@@ -60,7 +60,7 @@ impl Resize {
         if let Some(target) = state.indices.get_mut(&self.index.name).map(Arc::make_mut) {
             // The copied segments need the source's current mapping, which an in-flight write may just have extended.
             target.mapping = Arc::clone(&source.mapping);
-            target.own_filters.clone_from(&source.own_filters);
+            target.inherit_overrides(&source);
             // The documents keep their op terms, so the target's primary terms must be higher.
             let highest = source.shards.iter().map(|shard| shard.primary_term.0).max().unwrap_or(0);
             target.shards.iter_mut().for_each(|shard| shard.primary_term = PrimaryTerm(highest + 1));

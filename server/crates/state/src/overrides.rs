@@ -1,0 +1,120 @@
+//! Keeps the overrides of a group with the cluster that they were set for.
+//!
+//! A member remembers the leader's values that its overrides have replaced. After a promotion it keeps the overridden values for itself,
+//! and gives its followers the remembered ones, until somebody changes the setting. Allocation filters follow
+//! [another rule](crate::node_filters): no value of an overridden filter is shared.
+
+use crate::groups::Group;
+use crate::node_filters::is_filter;
+use crate::{ClusterState, IndexMetadata, ReplicationEntry};
+use std::borrow::Cow;
+use std::sync::Arc;
+use tandem_common::Settings;
+use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
+
+impl IndexMetadata {
+    /// Returns the index as other clusters see it, which is without the overrides of this cluster.
+    pub fn without_overrides(&self) -> Cow<'_, Self> {
+        if self.shared_settings.is_empty() {
+            return Cow::Borrowed(self);
+        }
+        let mut shared = self.clone();
+        let values = std::mem::take(&mut shared.shared_settings);
+        Arc::make_mut(&mut shared.settings).apply(&values);
+        Cow::Owned(shared)
+    }
+
+    /// Takes over the overrides of the index from which this one is made, where it has the same value.
+    pub(crate) fn inherit_overrides(&mut self, source: &Self) {
+        self.own_filters.clone_from(&source.own_filters);
+        let inherited = source.shared_settings.iter().filter(|(key, _)| self.settings.get(key) == source.settings.get(key));
+        self.shared_settings = inherited.map(|(key, value)| (key.to_owned(), value.clone())).collect();
+    }
+
+    /// Ends the overrides of the settings that `changes` sets or resets, so that followers get the new values.
+    pub(crate) fn end_overrides(&mut self, changes: &Settings) {
+        let resets: Settings = changes.iter().map(|(key, _)| (key.to_owned(), SettingValue::Null)).collect();
+        self.shared_settings.apply(&resets);
+        self.own_filters.retain(|key| is_filter(key) || changes.get(key).is_none());
+    }
+}
+
+/// Returns the values among the settings of a `leader` that `overrides` replace. Null stands for a setting that the leader lacks. Pure.
+pub(crate) fn replaced_values(leader: &Settings, overrides: &Settings) -> Settings {
+    let mut overridden = leader.clone();
+    overridden.apply(overrides);
+
+    // A null override may end in a wildcard, and then replaces settings that it does not name.
+    let removed = leader.iter().map(|(key, _)| key).filter(|key| overridden.get(key).is_none());
+    let mut keys: Vec<&str> = plain_keys(overrides).chain(removed.filter(|key| !is_filter(key))).collect();
+    if overrides.get(AUTO_EXPAND_REPLICAS.key).is_some() {
+        keys.push(NUMBER_OF_REPLICAS.key);
+    }
+    keys.into_iter().map(|key| (key.to_owned(), leader.get(key).cloned().unwrap_or(SettingValue::Null))).collect()
+}
+
+/// Returns the overridden settings of a member that has not learned its leader's values, because the leader was lost during an upgrade.
+/// The followers of the promoted index keep their own values for these.
+pub(crate) fn with_unknown_value(index: &IndexMetadata, entry: &ReplicationEntry) -> Vec<String> {
+    plain_keys(&entry.overrides).filter(|key| index.shared_settings.get(key).is_none()).map(str::to_owned).collect()
+}
+
+fn plain_keys(overrides: &Settings) -> impl Iterator<Item = &str> {
+    overrides.iter().map(|(key, _)| key).filter(|key| !is_filter(key) && !key.ends_with('*'))
+}
+
+/// Prepares the groups of a cluster that has just reached [`tandem_common::feature_level::OVERRIDES_BY_CLUSTER`].
+pub(crate) fn begin_keeping(state: &mut ClusterState) {
+    for entry in state.replications.values_mut() {
+        if entry.taken.is_some() && !entry.overrides.is_empty() {
+            // This makes the group ask for the leader's settings again.
+            Arc::make_mut(entry).taken_over.settings = 0;
+        }
+    }
+
+    for group in state.groups.values().filter(|group| group.promotions > 0) {
+        let overrides: Settings =
+            group.rule.settings.iter().filter(|(key, _)| !is_filter(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect();
+        if !overrides.is_empty() {
+            state.suspect_overrides.entry(group.name.clone()).or_insert(overrides);
+        }
+    }
+}
+
+/// Returns the overrides that a change of leader under an earlier release may have carried to both clusters of a group, each with the
+/// members that still have its value on the leader. Pure.
+pub fn suspects(state: &ClusterState, group: &Group) -> Vec<(String, Vec<String>)> {
+    let Some(overrides) = state.suspect_overrides.get(&group.name) else { return Vec::new() };
+    let members = state.members_of(group);
+    let affected = |key: &str, value: &SettingValue| -> Vec<String> {
+        let has_value = |index: &IndexMetadata| {
+            index.shared_settings.get(key).or_else(|| index.settings.get(key)).unwrap_or(&SettingValue::Null) == value
+        };
+        members.iter().filter(|index| has_value(index)).map(|index| index.name.clone()).collect()
+    };
+    let all = overrides.iter().filter(|(key, _)| !key.ends_with('*')).map(|(key, value)| (key.to_owned(), affected(key, value)));
+    all.filter(|(_, indices)| !indices.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn every_value_that_an_override_replaces_is_remembered() {
+        let leader = json!({"index.number_of_replicas": "2", "index.merge.policy.floor_segment": "1mb", "index.gc_deletes": "1s"});
+        let leader = Settings::from_json(&leader).unwrap();
+        for (overrides, expected) in [
+            (json!({"index.number_of_replicas": "0"}), json!({"index.number_of_replicas": "2"})),
+            (json!({"index.refresh_interval": "30s"}), json!({"index.refresh_interval": null})),
+            (json!({"index.merge.*": null}), json!({"index.merge.policy.floor_segment": "1mb"})),
+            (json!({"index.auto_expand_replicas": "0-1"}), json!({"index.auto_expand_replicas": null, "index.number_of_replicas": "2"})),
+            (json!({"index.routing.allocation.require.zone": "b"}), json!({})),
+        ] {
+            let replaced = replaced_values(&leader, &Settings::from_json(&overrides).unwrap());
+            assert_eq!(replaced, Settings::from_json(&expected).unwrap(), "{overrides}");
+        }
+    }
+}
