@@ -51,6 +51,7 @@ define ldap with_binary scripts/check/ldap-check.sh
 define wide scripts/check/wide.sh --small
 define age with_binary scripts/check/soak.sh --age --small
 define large with_binary scripts/check/large.sh --small
+define small-standby with_binary scripts/check/small-standby.sh --documents 20000 --rate 200 --seconds 10
 define openapi with_binary scripts/check/openapi-check.sh
 define packages scripts/check/package-check.sh
 define containers scripts/check/compose-check.sh

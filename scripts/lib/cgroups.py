@@ -1,4 +1,4 @@
-"""Caps the memory of a node, page cache included, with a cgroup of version 1 or 2."""
+"""Caps the memory of a node, page cache included, or its CPU time, with a cgroup of version 1 or 2."""
 
 import contextlib
 import os
@@ -9,6 +9,7 @@ from . import Failure
 from .processes import Node
 
 MOUNT = pathlib.Path("/sys/fs/cgroup")
+CPU_PERIOD_MICROS = 100_000
 
 
 def parent_and_limits(limit: int) -> tuple[pathlib.Path, dict[str, int]]:
@@ -56,4 +57,25 @@ def capped(node: Node, limit: int) -> Iterator[None]:
         except OSError as problem:
             raise cannot_cap(problem) from problem
         node.command = ["sh", "-c", 'echo $$ > "$0" && exec "$@"', cgroup / "cgroup.procs", *node.command]
+        yield
+
+
+@contextlib.contextmanager
+def throttled(node: Node, processors: float) -> Iterator[None]:
+    """Limits the CPU time of a node. In version 2 this uses the cgroup of `capped`, which must have been entered before."""
+    quota = round(processors * CPU_PERIOD_MICROS)
+    with contextlib.ExitStack() as stack:
+        try:
+            if (MOUNT / "cpu").is_dir():
+                cgroup = MOUNT / "cpu" / f"tandem-{os.getpid()}-{node.data.name}"
+                cgroup.mkdir()
+                stack.callback(cgroup.rmdir)
+                (cgroup / "cpu.cfs_period_us").write_text(str(CPU_PERIOD_MICROS))
+                (cgroup / "cpu.cfs_quota_us").write_text(str(quota))
+                node.command = ["sh", "-c", 'echo $$ > "$0" && exec "$@"', cgroup / "cgroup.procs", *node.command]
+            else:
+                cgroup = parent_and_limits(0)[0] / f"tandem-{os.getpid()}-{node.data.name}"
+                (cgroup / "cpu.max").write_text(f"{quota} {CPU_PERIOD_MICROS}")
+        except OSError as problem:
+            raise Failure(f"cannot limit the CPU time of a node: {problem}") from problem
         yield

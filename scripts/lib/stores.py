@@ -11,6 +11,7 @@ import shutil
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator, Mapping
+from typing import Any
 from xml.etree import ElementTree
 
 from . import Failure
@@ -37,7 +38,7 @@ class Store(abc.ABC):
         """Returns what a node needs to reach it."""
 
     @abc.abstractmethod
-    def repository(self, *, readonly: bool) -> dict[str, object]:
+    def repository(self, *, readonly: bool) -> dict[str, Any]:
         """Returns the body that registers it."""
 
     @abc.abstractmethod

@@ -22,8 +22,9 @@ pub fn main() -> ExitCode {
     build::set_commit(env!("TANDEM_COMMIT"));
     resident::release_with(allocator::release_free_pages);
     let arguments = Arguments::from_command_line();
-    // This must run before any other thread starts.
+    // These must run before any other thread starts.
     memory::use_ordinary_pages();
+    allocator::fit_to(memory::total());
     // Inline searches may use every processor, and must leave one thread free.
     let network_threads = std::thread::available_parallelism().map_or(1, usize::from) + 1;
     let mut builder = tokio::runtime::Builder::new_multi_thread();

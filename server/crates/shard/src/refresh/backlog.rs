@@ -33,6 +33,9 @@ const UNSYNCED_PART: usize = 32;
 /// The minimum buffer size if it is set as a percentage (OpenSearch's `indices.memory.min_index_buffer_size`).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
+/// That minimum is at most this part of the memory, because open segments take a multiple of the buffer.
+const MINIMUM_PART: u64 = 10;
+
 /// The node-wide memory budget for unrefreshed operations. Every shard has a clone, so it also carries what else the shards share.
 #[derive(Clone, Debug)]
 pub struct IndexBuffer {
@@ -86,7 +89,7 @@ impl IndexBuffer {
                 let share: f64 = share.trim().parse().map_err(|_| Error::parse(format!("failed to parse [{key}] with value [{text}]")))?;
                 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of the memory, and the cast saturates")]
                 let bytes = (memory as f64 / 100.0 * share.clamp(0.0, 100.0)) as usize;
-                bytes.max(NODE_BYTES_MIN)
+                bytes.max(NODE_BYTES_MIN.min(usize::try_from(memory / MINIMUM_PART).unwrap_or(usize::MAX)))
             }
             None => usize::try_from(units::parse_bytes(text, key)?).unwrap_or(usize::MAX),
         };
@@ -382,6 +385,7 @@ mod tests {
         let bytes = |text: &str| IndexBuffer::from_setting(text, 10 << 30).map(|buffer| buffer.shared.bytes_max);
         assert_eq!(bytes("10%").unwrap(), 1 << 30);
         assert_eq!(bytes("0.1%").unwrap(), NODE_BYTES_MIN);
+        assert_eq!(IndexBuffer::from_setting("10%", 200 << 20).unwrap().shared.bytes_max, 20 << 20);
         assert_eq!(bytes("64mb").unwrap(), 64 << 20);
         assert!(bytes("many").is_err() && bytes("x%").is_err());
     }

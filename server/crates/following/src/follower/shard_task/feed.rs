@@ -8,11 +8,12 @@ use crate::follow_progress::FollowProgress;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tandem_cluster::transport::{HistoryCalls, RemoteCluster};
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::env::memory;
 use tandem_common::settings::catalogue::{INDEX_OPS_BATCH_SIZE, MIN_IN_SYNC_COPIES, OPS_BATCH_SIZE};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, planted};
 use tandem_indices::history::confirmations::HEARTBEAT;
@@ -34,7 +35,10 @@ const PACED_BYTES_MIN: usize = 512 << 10;
 /// The shortest interval between two measurements of the link by a shard that is behind.
 const PACE_INTERVAL: Duration = Duration::from_millis(50);
 /// The memory budget for all batches on a node. Each shard has at most two: one being applied and one being received.
-const NODE_BYTES: usize = 256 << 20;
+const NODE_BYTES_MAX: u64 = 256 << 20;
+/// That budget is at most this part of the node's memory.
+const MEMORY_PART: u64 = 16;
+static NODE_MEMORY: LazyLock<u64> = LazyLock::new(memory::total);
 /// A non-empty response within this time doubles the batch size.
 const BATCH_TIME: Duration = Duration::from_secs(5);
 /// The timeout for the next response from the leader, including its transfer.
@@ -371,7 +375,8 @@ impl<'a> Feed<'a> {
     }
 
     fn bytes_max(&self) -> u32 {
-        self.task.batch_bytes.load(Ordering::Relaxed).min(share_of(self.task.services.following.load(Ordering::Relaxed)))
+        let share = share_of(*NODE_MEMORY, self.task.services.following.load(Ordering::Relaxed));
+        self.task.batch_bytes.load(Ordering::Relaxed).min(share)
     }
 
     /// Returns the maximum operations per batch: the index setting if set, otherwise the cluster setting.
@@ -393,9 +398,10 @@ pub(super) fn requests(first: wire::FollowRequest) -> (watch::Sender<wire::Follo
     (sender, futures::stream::iter([first]).chain(later).boxed())
 }
 
-/// Returns the batch size limit per shard, in bytes, when the node runs `following` shard tasks. Pure.
-fn share_of(following: usize) -> u32 {
-    u32::try_from(NODE_BYTES / 2 / following.max(1)).unwrap_or(u32::MAX).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
+/// Returns the batch size limit per shard, in bytes, when a node with this much memory runs `following` shard tasks. Pure.
+fn share_of(memory_bytes: u64, following: usize) -> u32 {
+    let node_bytes = NODE_BYTES_MAX.min(memory_bytes / MEMORY_PART);
+    u32::try_from(node_bytes / 2 / following.max(1) as u64).unwrap_or(u32::MAX).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
 }
 
 /// Checks that the leader sent consecutive sequence numbers starting at `from`.
@@ -427,8 +433,9 @@ mod tests {
 
     #[test]
     fn many_followers_share_the_memory_of_their_node() {
-        assert_eq!([0, 1, 16].map(share_of), [BATCH_BYTES; 3]);
-        assert_eq!(share_of(64), BATCH_BYTES / 4);
-        assert_eq!(share_of(100_000), BATCH_BYTES_MIN);
+        assert_eq!([0, 1, 16].map(|shards| share_of(64 << 30, shards)), [BATCH_BYTES; 3]);
+        assert_eq!(share_of(64 << 30, 64), BATCH_BYTES / 4);
+        assert_eq!(share_of(256 << 20, 8), 1 << 20);
+        assert_eq!(share_of(64 << 30, 100_000), BATCH_BYTES_MIN);
     }
 }
