@@ -65,6 +65,16 @@ fn an_override_from_before_the_upgrade_stays_with_its_cluster() {
 }
 
 #[test]
+fn a_leader_of_the_earlier_release_gets_no_override_from_an_upgraded_standby() {
+    let [east, mut west] = old_pair();
+    switch(&mut west, CURRENT);
+    await_syncing(&west);
+    pass_a_setting(&east, &west, "70s");
+    switch_over(&west, &east);
+    assert_eq!([window(&east), window(&west)], ["100", "50"]);
+}
+
+#[test]
 fn the_doctor_names_an_override_that_was_carried_over_until_it_is_repaired() {
     let mut pair = old_pair();
     switch_over(&pair[1], &pair[0]);
@@ -76,5 +86,10 @@ fn the_doctor_names_an_override_that_was_carried_over_until_it_is_repaired() {
 
     west.must(200, "PUT", "/shop-a/_settings", Some(&json!({WINDOW: 100})));
     pass_a_setting(west, east, "72s");
+    assert!(is_named_by_doctor(east), "east's group still has the override");
+    let mut group = east.must(200, "GET", GROUP, None)["definition"].take();
+    group["settings"] = json!({});
+    east.must(200, "PUT", GROUP, Some(&group));
+    eventually(LIMIT, "east has the leader's value", || window(east) == "100");
     assert!(!is_named_by_doctor(east) && !is_named_by_doctor(west));
 }

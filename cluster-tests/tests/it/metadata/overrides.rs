@@ -68,6 +68,43 @@ fn a_former_leader_keeps_its_settings_when_it_rejoins() {
     assert_eq!([values(east), values(west)], [of_east(), of_west()]);
 }
 
+/// Returns two clusters without automatic failover, of which west follows `shop-a` with these overrides.
+fn following_with(overrides: &Value) -> [TestNode; 2] {
+    let [east, west] = clusters(["east", "west"]);
+    put(&east, "/shop-a", &json!({"settings": {KEYS[0]: 2, KEYS[1]: "2s"}}));
+    let mut group = definition(&east, &west);
+    group["settings"] = overrides.clone();
+    put(&west, GROUP, &group);
+    syncing(&west, 1);
+    put(&east, "/_cluster/settings", &json!({"persistent": {"cluster.remote.west.seeds": [west.seed()]}}));
+    [east, west]
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_delay_does_not_turn_an_override_into_the_leaders_value() {
+    let [east, west] = following_with(&json!({KEYS[0]: 0, KEYS[1]: "30s", KEYS[2]: 50}));
+    let mut group = get(&west, GROUP)["definition"].take();
+    for delay in ["1s", "0s"] {
+        group["apply_delay"] = json!(delay);
+        put(&west, GROUP, &group);
+        syncing(&west, 1);
+    }
+    switch_over(&west);
+    sync_settings(&west, &east, "71s");
+    assert_eq!([values(&east), values(&west)], [of_east(), of_west()]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_replica_count_reaches_the_follower_of_an_index_whose_override_expands_them() {
+    let [east, west] = following_with(&json!({"index.auto_expand_replicas": "0-2"}));
+    switch_over(&west);
+    put(&west, "/shop-a/_settings", &json!({KEYS[0]: 1}));
+    sync_settings(&west, &east, "71s");
+    assert_eq!([values(&east)[0].take(), values(&west)[0].take()], ["1", "0"]);
+}
+
 #[test]
 #[ignore = "ci"]
 fn a_small_standby_is_green_gets_its_replicas_as_it_grows_and_misses_a_lost_one() {

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tandem_cluster_tests::process::TestNode;
 
 const HIGH_WATERMARK: &str = "cluster.routing.allocation.disk.watermark.high";
+const FLOOD_STAGE: &str = "cluster.routing.allocation.disk.watermark.flood_stage";
 
 #[test]
 fn the_plan_refuses_disks_that_are_too_small_and_warns_of_a_missing_tier() {
@@ -20,9 +21,11 @@ fn the_plan_refuses_disks_that_are_too_small_and_warns_of_a_missing_tier() {
     east.must(200, "POST", "/orders/_flush", None);
 
     set(&west, &json!({HIGH_WATERMARK: "0.0001%"}));
-    protect("--dry-run").ends_with(3).says(&["A shard of orders has", "below the high watermark"]);
+    protect("").ends_with(4).says(&["A shard of orders has", "below the high watermark"]);
+    set(&west, &json!({FLOOD_STAGE: "0.0001%"}));
+    protect("--dry-run").ends_with(3).says(&["A shard of orders has", "below the flood stage"]);
     protect("--yes").ends_with(1).says(&["nothing was changed", "A shard of orders has"]);
-    set(&west, &json!({HIGH_WATERMARK: Value::Null}));
+    set(&west, &json!({HIGH_WATERMARK: Value::Null, FLOOD_STAGE: Value::Null}));
 
     let policy = "/_plugins/_ism/policies/ageing";
     let states = json!([{"name": "old", "actions": [{"allocation": {"require": {"temp": "warm"}}}], "transitions": []}]);

@@ -11,7 +11,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
             let indices: Vec<&str> = indices.iter().map(String::as_str).collect();
             let message = format!(
                 "a change of leader before release 0.13 may have carried the override of {key} in the group {} to both clusters. \
-                 The leader has the overridden value for {}: {}",
+                 Check {}: {}",
                 group.name,
                 counted(indices.len() as u64, "index"),
                 listed(&indices)

@@ -81,7 +81,7 @@ impl Journal {
     pub(crate) fn begin(index: &IndexMetadata, entry: &ReplicationEntry) -> Journal {
         let LeaderVersions { settings, aliases } = entry.taken_over;
         // Settings version 0 means that the overrides are not applied yet, so a journal entry must not use it.
-        let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.clone() };
+        let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.without_overrides().into_owned() };
         let (ceilings, metadata) = (vec![SeqNo::NONE; index.shards.len()], vec![Arc::new(own)]);
         Journal { ceilings, is_levelled: false, metadata, first_moment: 0, forks: Vec::new(), is_superseded: false }
     }

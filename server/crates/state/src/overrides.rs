@@ -36,7 +36,14 @@ impl IndexMetadata {
     pub(crate) fn end_overrides(&mut self, changes: &Settings) {
         let resets: Settings = changes.iter().map(|(key, _)| (key.to_owned(), SettingValue::Null)).collect();
         self.shared_settings.apply(&resets);
-        self.own_filters.retain(|key| is_filter(key) || changes.get(key).is_none());
+        // An overridden auto-expansion goes on deciding the count here, so the index's own settings cannot pass the new one on.
+        if let Some(replicas) = value_or_null(changes, NUMBER_OF_REPLICAS.key)
+            && value_or_null(&self.shared_settings, AUTO_EXPAND_REPLICAS.key).is_some()
+        {
+            let default = SettingValue::One(NUMBER_OF_REPLICAS.default.to_owned());
+            self.shared_settings.insert(NUMBER_OF_REPLICAS.key, if *replicas == SettingValue::Null { default } else { replicas.clone() });
+        }
+        self.own_filters.retain(|key| is_filter(key) || value_or_null(changes, key).is_none());
     }
 }
 
@@ -48,7 +55,7 @@ pub(crate) fn replaced_values(leader: &Settings, overrides: &Settings) -> Settin
     // A null override may end in a wildcard, and then replaces settings that it does not name.
     let removed = leader.iter().map(|(key, _)| key).filter(|key| overridden.get(key).is_none());
     let mut keys: Vec<&str> = plain_keys(overrides).chain(removed.filter(|key| !is_filter(key))).collect();
-    if overrides.get(AUTO_EXPAND_REPLICAS.key).is_some() {
+    if value_or_null(overrides, AUTO_EXPAND_REPLICAS.key).is_some() {
         keys.push(NUMBER_OF_REPLICAS.key);
     }
     keys.into_iter().map(|key| (key.to_owned(), leader.get(key).cloned().unwrap_or(SettingValue::Null))).collect()
@@ -57,7 +64,12 @@ pub(crate) fn replaced_values(leader: &Settings, overrides: &Settings) -> Settin
 /// Returns the overridden settings of a member that has not learned its leader's values, because the leader was lost during an upgrade.
 /// The followers of the promoted index keep their own values for these.
 pub(crate) fn with_unknown_value(index: &IndexMetadata, entry: &ReplicationEntry) -> Vec<String> {
-    plain_keys(&entry.overrides).filter(|key| index.shared_settings.get(key).is_none()).map(str::to_owned).collect()
+    plain_keys(&entry.overrides).filter(|key| value_or_null(&index.shared_settings, key).is_none()).map(str::to_owned).collect()
+}
+
+/// Unlike [`Settings::get`], this tells a null from a missing key.
+fn value_or_null<'a>(settings: &'a Settings, key: &str) -> Option<&'a SettingValue> {
+    settings.iter().find(|(found, _)| *found == key).map(|(_, value)| value)
 }
 
 fn plain_keys(overrides: &Settings) -> impl Iterator<Item = &str> {
@@ -83,13 +95,17 @@ pub(crate) fn begin_keeping(state: &mut ClusterState) {
 }
 
 /// Returns the overrides that a change of leader under an earlier release may have carried to both clusters of a group, each with the
-/// members that still have its value on the leader. Pure.
+/// members that may still have its value in the wrong cluster. Pure.
 pub fn suspects(state: &ClusterState, group: &Group) -> Vec<(String, Vec<String>)> {
     let Some(overrides) = state.suspect_overrides.get(&group.name) else { return Vec::new() };
     let members = state.members_of(group);
+    // The cluster that led first has not followed before a change of leader, so an override in its group has probably come from the other.
+    let led_first = group.is_followed() == (group.promotions % 2 == 1);
     let affected = |key: &str, value: &SettingValue| -> Vec<String> {
+        let is_carried = led_first && value_or_null(&group.rule.settings, key) == Some(value);
         let has_value = |index: &IndexMetadata| {
-            index.shared_settings.get(key).or_else(|| index.settings.get(key)).unwrap_or(&SettingValue::Null) == value
+            is_carried
+                || value_or_null(&index.shared_settings, key).or_else(|| index.settings.get(key)).unwrap_or(&SettingValue::Null) == value
         };
         members.iter().filter(|index| has_value(index)).map(|index| index.name.clone()).collect()
     };

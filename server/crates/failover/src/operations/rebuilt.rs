@@ -104,7 +104,8 @@ fn definition_for(state: &ClusterState, caller: &Peer, name: &str) -> Option<Def
     // A leader that was never promoted knows the roles only from the lead record.
     let rule = Arc::make_mut(&mut own.group.rule);
     rule.roles = rule.roles.take().or_else(|| state.leads.record(name)?.terms.roles.clone());
-    rule.settings = Settings::new();
+    // Overrides stay with their cluster, however often the leader has changed since.
+    rule.settings = left.as_ref().map_or_else(Settings::new, |left| left.group.rule.settings.clone());
     let Some(mut left) = left.filter(|left| left.group.promotions == group.promotions) else { return Some(own) };
     if own.witness.is_some() && group.peer.name == caller.name {
         (left.group.options.failover, left.witness) = (own.group.options.failover, own.witness);

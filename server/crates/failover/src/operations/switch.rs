@@ -37,7 +37,12 @@ impl WriteStops {
 /// Asks the leader to begin its handover. For a plan, which has no id, it only checks.
 pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Option<Status>> {
     let scope = match &operation.scope {
-        Scope::Group(_) => operation.scope.clone(),
+        Scope::Group(definition) => {
+            // The overrides are this cluster's. A leader of release 0.12 would take them as its own.
+            let mut definition = Arc::clone(definition);
+            Arc::make_mut(&mut Arc::make_mut(&mut definition).group.rule).settings = tandem_common::Settings::new();
+            Scope::Group(definition)
+        }
         Scope::Indices(indices) => {
             let reversed = |pair: &Pair| Pair { here: pair.there.clone(), there: pair.here.clone(), start: Start::DeltaResync };
             Scope::Indices(Arc::new(Pairs { pairs: indices.pairs.iter().map(reversed).collect(), ..Pairs::clone(indices) }))

@@ -63,16 +63,16 @@ pub(super) async fn check(
     let indices: Vec<_> = covered.map(|(name, summary)| ProtectedIndex::new(state, name, summary, &overrides, related)).collect();
 
     let of_indices = indices.iter().map(|index| TierDemand { source: format!("index {}", index.name), filters: index.settings.clone() });
-    let mut missing = tiers::missing(state, &of_indices.collect::<Vec<_>>(), &Settings::new());
-    for (filters, sources) in tiers::missing(state, facts.tier_demands.as_deref().unwrap_or_default(), &overrides) {
-        missing.entry(filters).or_default().extend(sources);
-    }
-    for (filters, sources) in missing {
-        share.warnings.push(format!(
-            "No data node of {here} satisfies the allocation filter {filters} of {}, so those shards cannot be placed there. Give a node \
-             the attribute, or switch the filter off in the settings of the group {GROUP}.",
-            listed(&Vec::from_iter(sources))
-        ));
+    // Overrides apply to followers. After a failover, policies and templates set their filters without them.
+    let by_override = format!("Give a node the attribute, or switch the filter off in the settings of the group {GROUP}.");
+    let of_future = facts.tier_demands.clone().unwrap_or_default();
+    for (demands, advice) in [(of_indices.collect(), by_override.as_str()), (of_future, "Give a node the attribute.")] {
+        for (filters, sources) in tiers::missing(state, &demands) {
+            share.warnings.push(format!(
+                "No data node of {here} satisfies the allocation filter {filters} of {}, so those shards cannot be placed there. {advice}",
+                listed(&Vec::from_iter(sources))
+            ));
+        }
     }
 
     let unmeasured = indices.iter().filter(|index| index.summary.bytes.is_none() && !index.is_followed);
@@ -88,32 +88,47 @@ pub(super) async fn check(
     if nodes.ids.is_empty() || (unsplit_bytes == 0 && !shards.iter().any(WantedShard::needs_room)) {
         return;
     }
-    let Some(rooms) = rooms(services, context, &nodes).await else {
+    let Some(disks) = disks(services, context, &nodes).await else {
         share.warnings.push(format!("Not every data node of {here} reports its free space, so the data of {leader} may not fit."));
         return;
     };
-    if let Some(shortage) = room::shortage(&rooms, &shards, unsplit_bytes) {
+    let settings = services.cluster_settings();
+    let shortage_below = |level: DiskLevel| {
+        let rooms: Vec<u64> = disks.iter().map(|(total, available)| room_below(level, &settings, *total, *available)).collect();
+        room::shortage(&rooms, &shards, unsplit_bytes)
+    };
+
+    // A single node has nowhere to move shards to, and so takes them up to the flood stage. Several take no replica above the low watermark.
+    let (limit, advised) = if nodes.ids.len() == 1 { (DiskLevel::Flood, DiskLevel::High) } else { (DiskLevel::High, DiskLevel::Low) };
+    if let Some(shortage) = shortage_below(limit) {
         let is_certain = !matches!(shortage, Shortage::Copies { .. });
         let list = if is_certain && state.standby_group().is_none() { &mut share.obstacles } else { &mut share.warnings };
-        list.push(describe(&shortage, here, leader));
+        list.push(describe(&shortage, limit, here, leader));
+    } else if let Some(shortage) = shortage_below(advised) {
+        share.warnings.push(describe(&shortage, advised, here, leader));
     }
 }
 
-fn describe(shortage: &Shortage, here: &str, leader: &str) -> String {
+fn describe(shortage: &Shortage, level: DiskLevel, here: &str, leader: &str) -> String {
+    let watermark = match level {
+        DiskLevel::Low => "the low watermark",
+        DiskLevel::High => "the high watermark",
+        DiskLevel::Flood => "the flood stage",
+    };
     match shortage {
         Shortage::Shard { index, bytes, largest_room } => format!(
-            "A shard of {index} has {}, and no node of {here} that may take it has more than {} free below the high watermark. Give \
+            "A shard of {index} has {}, and no node of {here} that may take it has more than {} free below {watermark}. Give \
              {here} a larger disk.",
             format_bytes(*bytes),
             format_bytes(*largest_room)
         ),
         Shortage::Primaries { needed, room } => format!(
-            "{here} needs {} more for one copy of {leader}'s data, and has {} free below the high watermark. Add disks or nodes.",
+            "{here} needs {} more for one copy of {leader}'s data, and has {} free below {watermark}. Add disks or nodes.",
             format_bytes(*needed),
             format_bytes(*room)
         ),
         Shortage::Copies { needed, unplaced } => format!(
-            "{here} needs about {} more for its copies of {leader}'s data, of which {} may not fit below the high watermark. Add disks or \
+            "{here} needs about {} more for its copies of {leader}'s data, of which {} may not fit below {watermark}. Add disks or \
              nodes, or keep fewer replicas there.",
             format_bytes(*needed),
             format_bytes(*unplaced)
@@ -228,20 +243,19 @@ async fn held_bytes(services: &CcrServices, context: &Context, nodes: &DataNodes
     held
 }
 
-/// Returns the room of each data node; `None` unless all report their disks.
+/// Returns the total and the available bytes of each data node; `None` unless all report their disks.
 #[tandem_common::boxed]
-async fn rooms(services: &CcrServices, context: &Context, nodes: &DataNodes) -> Option<Vec<u64>> {
+async fn disks(services: &CcrServices, context: &Context, nodes: &DataNodes) -> Option<Vec<(u64, u64)>> {
     let reported = node_stats::execute(services, context, "data:true").await.ok()?;
-    let settings = services.cluster_settings();
-    let room_of = |id: &NodeId| {
+    let disk_of = |id: &NodeId| {
         let disk = &reported.iter().find(|(node, _)| node.id == *id)?.1.as_ref().ok()?.disk;
-        (disk.total > 0).then(|| room_below_high_watermark(&settings, disk.total, disk.available))
+        (disk.total > 0).then_some((disk.total, disk.available))
     };
-    nodes.ids.iter().map(room_of).collect()
+    nodes.ids.iter().map(disk_of).collect()
 }
 
-/// Returns how many more bytes a disk takes. It bisects, so that the watermarks are interpreted in one place.
-fn room_below_high_watermark(settings: &impl SettingSource, total: u64, available: u64) -> u64 {
+/// Returns how many more bytes a disk takes before it reaches `level`. It bisects, so that the watermarks are interpreted in one place.
+fn room_below(level: DiskLevel, settings: &impl SettingSource, total: u64, available: u64) -> u64 {
     if !DISK_THRESHOLD.get(settings) {
         return available;
     }
@@ -249,7 +263,7 @@ fn room_below_high_watermark(settings: &impl SettingSource, total: u64, availabl
     let mut upper_bound = available;
     while room < upper_bound {
         let tried = room + (upper_bound - room).div_ceil(2);
-        if watermarks::pressure(settings, total, available - tried).is_some_and(|disk| disk.level >= DiskLevel::High) {
+        if watermarks::pressure(settings, total, available - tried).is_some_and(|disk| disk.level >= level) {
             upper_bound = tried - 1;
         } else {
             room = tried;

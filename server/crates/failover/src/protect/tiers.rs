@@ -84,13 +84,11 @@ fn policy_demands(policy: &StoredPolicy) -> Vec<TierDemand> {
     demands
 }
 
-/// Returns the filters that no data node of `standby` satisfies once the overrides apply, each with what sets it.
-pub(super) fn missing(standby: &ClusterState, demands: &[TierDemand], overrides: &Settings) -> BTreeMap<String, BTreeSet<String>> {
+/// Returns the filters that no data node of `standby` satisfies, each with what sets it.
+pub(super) fn missing(standby: &ClusterState, demands: &[TierDemand]) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for demand in demands {
-        let mut filters = demand.filters.clone();
-        filters.apply(overrides);
-        if let Some(unsatisfied) = node_filters::unsatisfied(standby, &filters) {
+        if let Some(unsatisfied) = node_filters::unsatisfied(standby, &demand.filters) {
             found.entry(unsatisfied).or_default().insert(demand.source.clone());
         }
     }
@@ -104,21 +102,11 @@ mod tests {
     use tandem_state::DiscoveryNode;
 
     #[test]
-    fn a_tier_is_missing_unless_a_data_node_has_it_or_an_override_switches_it_off() {
-        const TEMP: &str = "index.routing.allocation.require.temp";
+    fn a_tier_is_missing_unless_a_data_node_has_it() {
         let actions = json!([{"read_only": {}}, {"allocation": {"require": {"temp": "warm"}, "include": {}, "wait_for": false}}]);
         let definition = json!({"states": [{"name": "old", "actions": actions}]});
         let demands = policy_demands(&StoredPolicy { id: "logs".to_owned(), version: 1, seq_no: 0, definition, user: None });
-        for (role, temp, overrides, is_missing) in [
-            ("data", "warm", json!({}), false),
-            ("data", "hot", json!({}), true),
-            ("cluster_manager", "warm", json!({}), true),
-            ("data", "hot", json!({TEMP: null}), false),
-            ("data", "hot", json!({TEMP: ""}), false),
-            ("data", "hot", json!({TEMP: "hot"}), false),
-            ("data", "hot", json!({"index.routing.allocation.*": null}), false),
-            ("data", "hot", json!({"index.number_of_replicas": 0}), true),
-        ] {
+        for (role, temp, is_missing) in [("data", "warm", false), ("data", "hot", true), ("cluster_manager", "warm", true)] {
             let node = DiscoveryNode {
                 id: tandem_common::NodeId("a".into()),
                 name: "a".to_owned(),
@@ -130,8 +118,8 @@ mod tests {
                 feature_level: 0,
             };
             let standby = ClusterState { nodes: [(node.id.clone(), node)].into(), ..ClusterState::default() };
-            let found = missing(&standby, &demands, &Settings::from_json(&overrides).unwrap());
-            assert_eq!(found.values().any(|sources| sources.contains("policy logs")), is_missing, "{role} {temp} {overrides}");
+            let found = missing(&standby, &demands);
+            assert_eq!(found.values().any(|sources| sources.contains("policy logs")), is_missing, "{role} {temp}");
         }
     }
 }

@@ -30,7 +30,8 @@ pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>,
 }
 
 fn remember_replaced_values(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
-    let Some(entry) = state.replications.get(name) else { return };
+    // A journal begins with the follower's own metadata, from which nothing new can be learned about the leader's values.
+    let Some(entry) = state.replications.get(name).filter(|entry| entry.follower_uuid != leader.uuid) else { return };
     let replaced = crate::overrides::replaced_values(&leader.settings, &entry.overrides);
     if let Some(index) = state.indices.get_mut(name).filter(|index| index.shared_settings != replaced).map(Arc::make_mut) {
         index.shared_settings = replaced;
