@@ -13,8 +13,8 @@ fn window(node: &TestNode) -> Value {
 /// Returns east, which leads with a window of 100, and west, which overrides it with 50.
 fn old_pair() -> [TestNode; 2] {
     let [east, west] = ["east", "west"].map(|name| TestNode::start(previous(), name));
-    for (node, other) in [(&east, &west), (&west, &east)] {
-        let seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", other.name()): [other.seed()]}});
+    for (node, alias, other) in [(&east, "west", &west), (&west, "east", &east)] {
+        let seeds = json!({"persistent": {format!("cluster.remote.{alias}.seeds"): [other.seed()]}});
         node.must(200, "PUT", "/_cluster/settings", Some(&seeds));
     }
     east.must(200, "PUT", "/shop-a", Some(&json!({"settings": {"number_of_replicas": 0, WINDOW: 100}})));
