@@ -87,6 +87,11 @@ impl HistoryCalls {
         self.lanes.as_ref().map_or(1.0, |lanes| lanes.window.growth(clock::now().saturating_duration_since(began)))
     }
 
+    /// Whether the node belongs to another cluster.
+    pub fn is_remote(&self) -> bool {
+        self.lanes.is_some()
+    }
+
     /// The address of the node.
     pub fn address(&self) -> &str {
         &self.address

@@ -32,6 +32,8 @@ const BEGIN_LIMIT: Duration = Duration::from_secs(3_600);
 const LOG_BYTES: u32 = 4 << 20;
 /// On a slow connection, file requests shrink down to this many bytes.
 const PIECE_MIN: u64 = 256 << 10;
+/// The source holds each requested piece twice, and may have less memory than this node. Between clusters, the link's window splits them.
+const LOCAL_PIECE_MAX: u64 = 1 << 20;
 /// A longer outage fails the attempt. The next attempt may find the files on another node.
 const INTERRUPTION_MAX: Duration = Duration::from_secs(10);
 /// How often the source is told that its commit is in use, while no file is read.
@@ -167,7 +169,7 @@ impl Copying<'_> {
         }
 
         let part_bytes = u64::from(self.pace.part_bytes());
-        let piece_bytes = AtomicU64::new(part_bytes);
+        let piece_bytes = AtomicU64::new(if self.calls.is_remote() { part_bytes } else { part_bytes.min(LOCAL_PIECE_MAX) });
         let mut reads = Vec::new();
         for target in &targets {
             let length = target.file.wanted().length;

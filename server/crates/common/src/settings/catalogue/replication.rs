@@ -26,7 +26,7 @@ settings! {
     REMOTE_SKIP_UNAVAILABLE: bool = "cluster.remote.*.skip_unavailable", "false", Bool;
     /// The maximum number of operations in one pull.
     OPS_BATCH_SIZE: u32 = "plugins.replication.follower.index.ops_batch_size", "50000", int(16);
-    /// The size of a file chunk during bootstrap and recovery.
+    /// The size of a file chunk during bootstrap and recovery. A node uses at most 16 MB, or 1/256 of its memory.
     RECOVERY_CHUNK_SIZE: i64 = "plugins.replication.follower.index.recovery.chunk_size", "10mb", BytesWithin("1mb", "1gb");
     /// File chunks in flight for one shard copy.
     CONCURRENT_FILE_CHUNKS: usize = "plugins.replication.follower.index.recovery.max_concurrent_file_chunks", "5", int(1);
