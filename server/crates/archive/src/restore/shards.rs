@@ -32,11 +32,13 @@ const DAMAGED_PAUSE: Duration = Duration::from_secs(600);
 #[derive(Default)]
 struct Reader(Arc<Mutex<BTreeMap<String, Arc<LocalRestore>>>>);
 
+/// The number of a mark, and a wave. Each wave has its own logs, so that the first does not wait until the older indices are traced.
+type LogsKey = (u64, Option<RestoreWave>);
+
 /// What this node knows of one restore.
 #[derive(Default)]
 struct LocalRestore {
-    /// By the number of a mark. Each wave has its own, so that the first does not wait until the older indices are traced.
-    logs: Mutex<BTreeMap<(u64, Option<RestoreWave>), Arc<OnceCell<Logs>>>>,
+    logs: Mutex<BTreeMap<LogsKey, Arc<OnceCell<Logs>>>>,
     /// Whether this node has read the repository. One that never has may lack the mount or the credentials, and must not keep shards.
     has_access: AtomicBool,
     /// The shards that were found damaged. Without it, their retries would keep all other shards waiting.
