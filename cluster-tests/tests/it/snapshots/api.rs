@@ -82,6 +82,27 @@ fn a_damaged_file_fails_its_restore_and_a_lost_one_is_copied_again() {
 }
 
 #[test]
+#[ignore = "nightly: waits a minute for the primary"]
+fn a_snapshot_ends_if_it_finds_the_only_copy_damaged() {
+    let store = Store::folder();
+    let node = store.node("source-damage");
+    store.register(&node, json!({}));
+    create_index(&node, "a", 1, 0);
+    write(&node, "a", 0..100, 16_000);
+    node.must(200, "POST", "/a/_flush", None);
+    let segments =
+        super::to_a_time::files_below(&node.data()).into_iter().filter(|path| path.extension().is_some_and(|end| end == "store"));
+    let largest = segments.max_by_key(|path| path.metadata().unwrap().len()).unwrap();
+    let file = std::fs::OpenOptions::new().write(true).open(&largest).unwrap();
+    std::os::unix::fs::FileExt::write_all_at(&file, b"damage", file.metadata().unwrap().len() / 2).unwrap();
+
+    node.must(200, "PUT", "/_snapshot/r/damaged", None);
+    let state = || node.must(200, "GET", "/_snapshot/r/damaged", None)["snapshots"][0]["state"].take();
+    eventually(std::time::Duration::from_secs(120), "the snapshot ends", || state() != "IN_PROGRESS");
+    assert_ne!(state(), "SUCCESS");
+}
+
+#[test]
 fn a_snapshot_goes_on_after_a_restart_and_its_large_files_come_back_whole() {
     let store = Store::new();
     let mut node = store.node("snapshot-restart");

@@ -63,14 +63,9 @@ async fn watch_shards(services: &Services, uuid: &str) -> Result<()> {
             return Ok(());
         }
         let now = clock::now();
-        lost_since =
-            lost_shards(&state, snapshot).into_iter().map(|shard| (shard.clone(), *lost_since.get(&shard).unwrap_or(&now))).collect();
-        for ((index, shard), since) in &lost_since {
-            if now.saturating_duration_since(*since) >= PRIMARY_WAIT {
-                let outcome = ShardOutcome::Failed { node: None, reason: "primary shard is not allocated".to_owned() };
-                commit(services, SnapshotCommand::FinishShard { snapshot: uuid.to_owned(), index: index.clone(), shard: *shard, outcome })
-                    .await?;
-            }
+        for (index, shard) in overdue_shards(&mut lost_since, &state, snapshot, now) {
+            let outcome = ShardOutcome::Failed { node: None, reason: "primary shard is not allocated".to_owned() };
+            commit(services, SnapshotCommand::FinishShard { snapshot: uuid.to_owned(), index, shard, outcome }).await?;
         }
         if now.saturating_duration_since(renewed) >= RENEW_INTERVAL {
             renewed = now;
@@ -83,6 +78,23 @@ async fn watch_shards(services: &Services, uuid: &str) -> Result<()> {
             return Err(Error::internal("the node is stopping"));
         }
     }
+}
+
+/// Updates since when each shard has lacked its primary, and returns those that have lacked it for too long.
+fn overdue_shards(
+    lost_since: &mut BTreeMap<(String, u32), Instant>,
+    state: &ClusterState,
+    snapshot: &RunningSnapshot,
+    now: Instant,
+) -> Vec<(String, u32)> {
+    // A failed primary is retried every few seconds, and looks like one that is coming each time. So only its start ends the wait.
+    let has_started =
+        |index: &str, shard: u32| snapshot.indices.get(index).is_some_and(|index| state.is_primary_started(&index.uuid, shard));
+    lost_since.retain(|(index, shard), _| !has_started(index, *shard));
+
+    let mut lost = lost_shards(state, snapshot);
+    lost.retain(|shard| now.saturating_duration_since(*lost_since.entry(shard.clone()).or_insert(now)) >= PRIMARY_WAIT);
+    lost
 }
 
 /// Returns the pending shards whose primary is neither started nor about to start.
