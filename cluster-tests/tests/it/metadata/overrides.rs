@@ -123,6 +123,8 @@ fn a_small_standby_is_green_gets_its_replicas_as_it_grows_and_misses_a_lost_one(
     };
     becomes(json!(["green", 1, 0]), || health(&west));
     assert_eq!(health(&east), json!(["yellow", 1, 2]));
+    let advice = findings(&east, "yellow_index")[0].to_string();
+    assert!(!advice.contains("number_of_replicas"), "fewer replicas on a leader would reach its standby too: {advice}");
 
     let mut added = Vec::new();
     for nodes in [2, 3] {

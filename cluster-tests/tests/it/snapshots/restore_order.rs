@@ -2,7 +2,7 @@
 
 use super::to_a_time::{ARCHIVE, KEY, RESTORE, archived, files_below, node_with_repository, refused, restored, start_archive};
 use super::{LIMIT, Store, create_index, restore, snapshot, write};
-use crate::cli::at;
+use crate::cli::{at, findings};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use tandem_cluster_tests::process::{TestNode, eventually, eventually_seen};
@@ -85,6 +85,7 @@ fn write_indices_serve_and_roll_over_while_older_indices_are_still_coming() {
     assert_eq!(found["hits"]["total"]["value"], 5);
     assert_eq!(found["_shards"]["failed"], 6);
     node.must(503, "GET", "/old-*/_count", None);
+    assert_eq!([findings(&node, "restore_running").len(), findings(&node, "red_index").len()], [1, 0]);
 
     node.kill();
     node.spawn();

@@ -46,9 +46,13 @@ fn obstacle(explanation: &Value) -> (String, BTreeSet<&str>) {
 }
 
 fn health(facts: &Facts, report: &mut Report) {
+    let being_restored = super::archive::being_restored(facts);
     // Indices with the same problem are one finding.
     let mut alike: BTreeMap<(&str, String), Alike<'_>> = BTreeMap::new();
     for (index, health) in entries(&facts.health["indices"]).filter(|(_, health)| health["status"] != "green") {
+        if being_restored.contains(index) {
+            continue;
+        }
         let explanation = facts.explanations.iter().find(|explanation| explanation["index"] == index);
         // While a primary is being recovered, only its replicas are unassigned.
         let explanation = explanation.filter(|explanation| health["status"] != "red" || explanation["primary"] != false);
@@ -60,7 +64,7 @@ fn health(facts: &Facts, report: &mut Report) {
         alike.entry((text(&health["status"]), why)).or_insert((Vec::new(), explanation)).0.push(index);
     }
     let status = text(&facts.health["status"]);
-    if matches!(status, "red" | "yellow") && !alike.keys().any(|(found, _)| *found == status) {
+    if matches!(status, "red" | "yellow") && being_restored.is_empty() && !alike.keys().any(|(found, _)| *found == status) {
         let (severity, check) = if status == "red" { (Problem, "red_index") } else { (Warning, "yellow_index") };
         report.add(severity, check, format!("an index is {status} that this user may not see"));
         report.advise("Run the doctor as a user who may monitor all indices.");
@@ -127,6 +131,12 @@ fn advise_new_copy(explanation: &Value, facts: &Facts, report: &mut Report) {
 /// A follower gets an override, because a change of its settings is refused, or is forwarded to the leader.
 fn advise_fewer_replicas(indices: &[&str], facts: &Facts, report: &mut Report) {
     let body = json!({"index.number_of_replicas": number(&facts.health["number_of_data_nodes"]).saturating_sub(1)});
+    // The standby takes the leader's number of replicas, and keeps it when it leads again.
+    if facts.replication.pair.is_some() && facts.standby_leader().is_none() {
+        report
+            .advise("Add a data node. Do not ask for fewer replicas here, unless the other cluster of the pair may lose its replicas too.");
+        return;
+    }
     report.advise("Add a data node, or ask for fewer replicas.");
     let own: Vec<&str> = indices.iter().copied().filter(|index| facts.leader_for(index).is_none()).collect();
     if !own.is_empty() {

@@ -20,7 +20,7 @@ fn replay_millis(work: RestoreWork) -> f64 {
 }
 
 /// Returns the milliseconds of one node that some work takes at the assumed rates.
-pub(super) fn cost(work: RestoreWork) -> f64 {
+fn cost(work: RestoreWork) -> f64 {
     copy_millis(work) + replay_millis(work) / SHARDS_PER_NODE as f64 + (u64::from(work.shards) * MILLIS_PER_SHARD) as f64
 }
 
@@ -31,10 +31,42 @@ pub(super) fn time_of(shards: &[RestoreWork], nodes: usize) -> Duration {
     Duration::from_millis((all / nodes.max(1) as f64).max(longest) as u64)
 }
 
-/// Estimates how long the [`cost`] `left` takes, if `done` has taken `elapsed`. Before anything is done, the assumed rates count.
-pub(super) fn time_left(done: f64, left: f64, elapsed: Duration, nodes: usize) -> Duration {
-    let millis = if done > 0.0 { left * elapsed.as_millis() as f64 / done } else { left / nodes.max(1) as f64 };
-    Duration::from_millis(millis as u64)
+/// The [`cost`] of some work, by kind.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Costs {
+    pub(super) copying: f64,
+    /// That of the replay, and of opening the shards.
+    pub(super) other: f64,
+}
+
+impl Costs {
+    pub(super) fn of(work: RestoreWork) -> Self {
+        Self { copying: copy_millis(work), other: cost(work) - copy_millis(work) }
+    }
+
+    pub(super) fn add(&mut self, other: Self) {
+        self.copying += other.copying;
+        self.other += other.other;
+    }
+
+    fn total(self) -> f64 {
+        self.copying + self.other
+    }
+}
+
+/// Estimates how long the work `left` takes, if `done` has taken `elapsed`. Before anything is done, the assumed rates count.
+pub(super) fn time_left(done: Costs, left: Costs, elapsed: Duration, nodes: usize) -> Duration {
+    let elapsed = elapsed.as_millis() as f64;
+    let nodes = nodes.max(1) as f64;
+    if done.total() <= 0.0 {
+        return Duration::from_millis((left.total() / nodes) as u64);
+    }
+    let at_common_rate = left.total() * elapsed / done.total();
+
+    // The link to a repository can be far slower than assumed, which a fast replay would hide in a common rate.
+    let spent_copying = (elapsed - done.other / nodes).max(0.0);
+    let at_copy_rate = if done.copying > 0.0 { left.copying * spent_copying / done.copying } else { 0.0 };
+    Duration::from_millis(at_common_rate.max(at_copy_rate) as u64)
 }
 
 #[cfg(test)]
@@ -49,10 +81,24 @@ mod tests {
         }
     }
 
+    fn copying(millis: f64) -> Costs {
+        Costs { copying: millis, other: 0.0 }
+    }
+
+    #[test]
+    fn a_fast_replay_does_not_hide_a_slow_link() {
+        let done = Costs { copying: 10.0, other: 1_000.0 };
+        assert_eq!(time_left(done, copying(200.0), Duration::from_secs(5), 1).as_secs(), 80);
+    }
+
     #[test]
     fn the_time_left_follows_the_rate_so_far() {
         for (done, elapsed, seconds) in [(0.0, 5, 3), (1_000.0, 1, 9), (1_000.0, 10, 90)] {
-            assert_eq!(time_left(done, 9_000.0, Duration::from_secs(elapsed), 3).as_secs(), seconds, "{done} in {elapsed}");
+            assert_eq!(
+                time_left(copying(done), copying(9_000.0), Duration::from_secs(elapsed), 3).as_secs(),
+                seconds,
+                "{done} in {elapsed}"
+            );
         }
     }
 }

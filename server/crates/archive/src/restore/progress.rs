@@ -1,6 +1,6 @@
 //! How far a restore has come. It follows from the routing table, so every node knows it, also after an election.
 
-use super::estimate::{cost, time_left};
+use super::estimate::{Costs, time_left};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::monitor::recovery;
@@ -133,25 +133,27 @@ impl Progress {
         let state = services.cluster.state();
         let is_under_way = |uuid: &&IndexUuid| state.shards(uuid).iter().flatten().any(|copy| copy.state == CopyState::Initializing);
         let under_way = self.restore.indices.keys().filter(is_under_way).cloned().collect();
-        let mut arrived = BTreeMap::<IndexUuid, f64>::new();
+        let mut arrived = BTreeMap::<IndexUuid, Costs>::new();
         for ((node, (uuid, shard)), counters) in recovery::numbers(services, &context.within(COUNTERS_TIMEOUT), under_way).await {
             if state.primary(&uuid, shard).is_some_and(|primary| !primary.is_started() && primary.node == Some(node)) {
                 let work = RestoreWork { shards: 0, bytes: counters.bytes_recovered, operations: counters.operations };
-                *arrived.entry(uuid).or_default() += cost(work);
+                arrived.entry(uuid).or_default().add(Costs::of(work));
             }
         }
 
-        let mut done = 0.0;
-        let mut left = 0.0;
+        let mut done = Costs::default();
+        let mut left = Costs::default();
         for (uuid, work) in &self.restore.work {
-            let all = cost(*work);
+            let all = Costs::of(*work);
             if !self.restore.indices.contains_key(uuid) {
-                done += all;
+                done.add(all);
             } else if let Some(index) = state.index_by_uuid(uuid) {
-                let started = index.shards.iter().filter(|shard| !shard.in_sync.is_empty()).count();
-                let part = all * started as f64 / index.shards.len() as f64 + arrived.get(uuid).copied().unwrap_or(0.0);
-                done += part.min(all);
-                left += all - part.min(all);
+                let started = index.shards.iter().filter(|shard| !shard.in_sync.is_empty()).count() as f64 / index.shards.len() as f64;
+                let arrived = arrived.get(uuid).copied().unwrap_or_default();
+                let copying = (all.copying * started + arrived.copying).min(all.copying);
+                let other = (all.other * started + arrived.other).min(all.other);
+                done.add(Costs { copying, other });
+                left.add(Costs { copying: all.copying - copying, other: all.other - other });
             }
         }
 

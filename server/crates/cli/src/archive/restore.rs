@@ -287,11 +287,11 @@ fn outcome(api: &Api, planned: Option<&RestorePlanJson>, stays_off: &[String], p
     if progress.state == RestoreState::Failed && progress.pending_indices.as_ref().is_some_and(|names| !names.is_empty()) {
         page.line("The usable indices stay. The others are tried again until you delete them.");
     }
-    if let Some(warning) = restoring::unarchived_writes(api, progress) {
-        page.toned(Tone::Warning, &warning);
-    }
     if !stays_off.is_empty() {
         page.line(&format!("Once the original is gone for good, turn on what has stayed off: {}", api.command("archive turn-on")));
+    }
+    if let Some(warning) = restoring::unarchived_writes(api, progress) {
+        page.toned(Tone::Warning, &warning);
     }
     page
 }

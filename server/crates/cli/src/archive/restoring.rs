@@ -42,7 +42,10 @@ pub(super) fn unarchived_writes(api: &Api, restore: &ProgressJson) -> Option<Str
     let remedy = if restore.archive_on? {
         format!("The archive copies each index first; to see when it has: {}", api.command("archive status"))
     } else {
-        format!("This cluster writes no archive; to start one: {}", api.command("archive start REPOSITORY"))
+        format!(
+            "This cluster writes no archive; to start one, in a repository that is not read-only: {}",
+            api.command("archive start REPOSITORY")
+        )
     };
     Some(format!("Writes to the restored indices are not archived yet. {remedy}"))
 }
