@@ -65,7 +65,7 @@ pub(super) struct Definition {
     /// The names of the followers, such as 'copy-{{leader_index}}'; '' for those of the leader
     #[arg(long, value_name = "PATTERN")]
     follower_pattern: Option<String>,
-    /// An index setting of the followers; without a value, removes it
+    /// Overrides an index setting of the followers; `null` unsets it there, and no value ends the override
     #[arg(long = "setting", value_name = "KEY=VALUE", value_parser = parse_setting)]
     settings: Vec<(String, String)>,
     /// The leader's templates to keep
@@ -269,7 +269,7 @@ impl Definition {
         overlay(&mut body, &given);
         for (key, value) in &self.settings {
             let key = if key.starts_with("index.") { key.clone() } else { format!("index.{key}") };
-            body["settings"][key] = value.as_str().into();
+            body["settings"][key] = if value == "null" { Value::Null } else { value.as_str().into() };
             body["settings"].as_object_mut().into_iter().for_each(|settings| settings.retain(|_, value| value != ""));
         }
         let failover = json!({
@@ -363,6 +363,8 @@ mod tests {
         let edited = applied("--synchronous=false --failover off --setting number_of_replicas= --exclude=", created.clone()).unwrap();
         assert_eq!((&edited["synchronous"], edited.get("failover"), &edited["settings"]), (&json!(false), None, &json!({})));
         assert_eq!((&edited["pattern"], &edited["filters"]), (&created["pattern"], &json!({"exclude_index": []})));
+        let unset = applied("--setting routing.allocation.require.temp=null", created.clone()).unwrap();
+        assert_eq!(unset["settings"], json!({"index.number_of_replicas": "0", "index.routing.allocation.require.temp": null}));
         assert!(applied("--from east", json!({})).is_err() && applied("--failover observe", edited).is_err());
     }
 }

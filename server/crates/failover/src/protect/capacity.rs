@@ -64,7 +64,9 @@ pub(super) async fn check(
 
     let of_indices = indices.iter().map(|index| TierDemand { source: format!("index {}", index.name), filters: index.settings.clone() });
     // Overrides apply to followers. After a failover, policies and templates set their filters without them.
-    let by_override = format!("Give a node the attribute, or switch the filter off in the settings of the group {GROUP}.");
+    let by_override = format!(
+        "Give a node the attribute, or switch the filter off there with `tandem replication group edit {GROUP} --setting KEY=null`."
+    );
     let of_future = facts.tier_demands.clone().unwrap_or_default();
     for (demands, advice) in [(of_indices.collect(), by_override.as_str()), (of_future, "Give a node the attribute.")] {
         for (filters, sources) in tiers::missing(state, &demands) {
@@ -228,7 +230,7 @@ async fn held_bytes(services: &CcrServices, context: &Context, nodes: &DataNodes
     }
     let mut held = HeldBytes::new();
     for (copy, reported) in copy_stats(services, context, others).await {
-        held.insert(copy, reported.stats.store_bytes);
+        held.insert(copy, reported.stats.index_bytes());
     }
     if followers.is_empty() {
         return held;

@@ -71,7 +71,7 @@ impl Inventory {
                 (0..index.number_of_shards()).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes + copy.stats.translog_bytes));
             let bytes = sizes.sum::<Option<u64>>().or_else(|| closed_sizes.get(&index.uuid).copied());
             let shards = index.number_of_shards();
-            let stores: Option<Vec<u64>> = (0..shards).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes)).collect();
+            let stores: Option<Vec<u64>> = (0..shards).map(|shard| primary(shard).map(|copy| copy.stats.index_bytes())).collect();
             // Of a closed index, only the total is known.
             let shard_bytes = stores.or_else(|| Some(vec![bytes? / u64::from(shards); shards as usize])).unwrap_or_default();
             let shared = index.without_overrides();
