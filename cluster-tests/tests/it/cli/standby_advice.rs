@@ -57,7 +57,7 @@ fn the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that() {
     set(east, &json!({"cluster.max_shards_per_node": 2}));
     let before = leader_settings();
     cure(west, "shard_limit", "2 of at most 2");
-    cure(west, "yellow_index", "every data node");
+    assert!(findings(west, "yellow_index").is_empty(), "a standby is not yellow for being small");
     set(west, &json!({"cluster.routing.allocation.enable": "primaries"}));
     cure(west, "allocation_disabled", "primaries");
     set(west, &json!({"cluster.blocks.read_only": true}));

@@ -64,7 +64,8 @@ fn the_remedies_for_a_running_pair_work_from_either_cluster() {
     at(east, "archive check").ends_with(3);
     operator.cure(STATUS_WEST, "the last check of the archive has failed");
 
-    operator.cure(DOCTOR_EAST, "every data node has a copy");
+    // The doctor prints no command for this, because the standby would lose its replicas too.
+    east.must(200, "PUT", "/orders/_settings", Some(&json!({"index.number_of_replicas": 0})));
     east.must(200, "PUT", "/orders/_block/write", None);
     operator.cure(DOCTOR_EAST, "index.blocks.write");
     east.must(200, "PUT", "/orders/_settings", Some(&json!({"index.blocks.read_only_allow_delete": true})));

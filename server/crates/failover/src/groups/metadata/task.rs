@@ -6,6 +6,7 @@ use super::compare::needs_repair;
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderIndex, LeaderState, known, watch};
 use crate::{standby, synchronous, two_leaders};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
@@ -69,6 +70,10 @@ async fn pause(services: &CcrServices, name: &str, error: &Error) {
 /// Confirms the previous response, waits for the next, and takes it.
 #[tandem_common::boxed]
 async fn round(services: &CcrServices, state: &ClusterState, group: &Group, cursor: &mut Cursor) -> Result<()> {
+    // A member may have come to need the metadata while the last response was taken, which no later change would show.
+    if !in_need(state, group).is_subset(&cursor.served) {
+        cursor.seen = 0;
+    }
     let wait = if group.is_unsettled() { RETRY_WAIT } else { POLL_WAIT };
     let there = tokio::select! {
         biased;
@@ -104,6 +109,9 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
 /// overrides.
 async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &Group) {
     let mut states = cluster.watch();
+    if !std::ptr::eq(&raw const **states.borrow(), state) {
+        states.mark_changed();
+    }
     let mut before = None;
     while states.changed().await.is_ok() {
         clock::sleep(LOOK_PAUSE).await;
@@ -157,7 +165,13 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         unfollowed,
         is_deferred: plan.standby.is_deferred || has_outsider(&now, group, there),
         awaits_other_copy,
+        served: in_need(&state, group),
     })
+}
+
+/// Returns the leader indices whose followers need the metadata even if it has not changed. Pure.
+fn in_need(state: &ClusterState, group: &Group) -> BTreeSet<String> {
+    known(state, group).into_iter().filter(|(_, digest)| *digest == 0).map(|(uuid, _)| uuid).collect()
 }
 
 /// Returns the leader's indices that the confirmation of a response leaves out. `is_lacking` takes the name of a follower. Pure.

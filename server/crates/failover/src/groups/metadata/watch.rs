@@ -4,7 +4,7 @@ use super::super::{alone_after, leader_calls};
 use super::compare::needs_repair;
 use super::prefixes;
 use crate::standby;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{IndexUuid, Result};
@@ -33,6 +33,8 @@ pub(super) struct Cursor {
     pub(super) is_deferred: bool,
     /// One of its indices whose writes still wait for a follower index of another copy of this cluster.
     pub(super) awaits_other_copy: Option<String>,
+    /// The leader indices whose followers needed the metadata for a reason of their own when it was last taken.
+    pub(super) served: BTreeSet<String>,
 }
 
 /// The indices of a group at one version of the leader's cluster state.
