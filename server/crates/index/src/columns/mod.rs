@@ -101,7 +101,8 @@ pub struct SegmentView {
 
 impl SegmentView {
     fn new(segment: &SegmentReader) -> Arc<Self> {
-        Arc::new(SegmentView { files: SegmentFiles::of(segment), ..SegmentView::default() })
+        let files = SegmentFiles::of(segment);
+        Arc::new(SegmentView { inverted: InvertedIndices::new(segment, &files), files, ..SegmentView::default() })
     }
 
     /// Returns a view of the same segment that obeys these rules, and shares no cache with this one but the doc store and,

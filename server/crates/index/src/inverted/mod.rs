@@ -30,6 +30,9 @@ use tantivy_fst::Automaton;
 /// A lookup touches most of a dictionary of up to this size, so tantivy's reader is used.
 const SMALL_DICTIONARY_BYTES: usize = 2 * BLOCK_BYTES;
 
+/// A segment with less than this of terms is soon merged, and opening it twice would slow refreshes down.
+const LARGE_TERMS_BYTES: usize = 512 << 10;
+
 /// Receives a term and the location of its postings.
 pub type TermVisitor<'v> = dyn FnMut(&[u8], &TermInfo) -> io::Result<ControlFlow<()>> + 'v;
 
@@ -48,6 +51,15 @@ pub(crate) struct InvertedIndices {
 }
 
 impl InvertedIndices {
+    /// Opens the trusting reader of a large segment at once. It reads the ends of the same files as `segment` just has, which a standby
+    /// would otherwise have to read from the disk again at its first lookup.
+    pub(crate) fn new(segment: &SegmentReader, files: &SegmentFiles) -> Self {
+        let is_large = files.is_complete() && files.open("term").is_ok_and(|terms| terms.len() > LARGE_TERMS_BYTES);
+        // After a failure, the first lookup tries again and reports it.
+        let trusting = is_large.then(|| open_trusting_reader(segment, files).ok()).flatten();
+        Self { open: RwLock::default(), trusting: Mutex::new(trusting) }
+    }
+
     /// Returns the inverted index of a field of `segment`, which has these `files`.
     pub(crate) fn get(&self, segment: &SegmentReader, files: &SegmentFiles, field: Field) -> tantivy::Result<Arc<InvertedIndex>> {
         // Field-level security hides a field by a schema in which it is not indexed.
@@ -78,17 +90,20 @@ impl InvertedIndices {
             return Ok(reader.clone());
         }
 
-        let terms = FileSlice::new(Arc::new(LazyBytes::open(&files.open("term")?)?.unverified().clone()));
-        let body = |extension: &str, file: &FileSlice| if extension == "term" { terms.clone() } else { file.clone() };
-        let bodies = files.iter().map(|(extension, file)| (segment.segment_id(), extension, body(extension, file)));
-        let memory = RamDirectory::create();
-        let index = Index::create(Overlay::new(memory.clone(), bodies)?, segment.schema().clone(), IndexSettings::default())?;
-        // It has the whole schema as text, and nothing reads it.
-        drop(memory.delete(Path::new("meta.json")));
-
-        let reader = SegmentReader::open(&index.segment(index.new_segment_meta(segment.segment_id(), segment.max_doc())))?;
-        Ok(trusting.insert(reader).clone())
+        Ok(trusting.insert(open_trusting_reader(segment, files)?).clone())
     }
+}
+
+fn open_trusting_reader(segment: &SegmentReader, files: &SegmentFiles) -> tantivy::Result<SegmentReader> {
+    let terms = FileSlice::new(Arc::new(LazyBytes::open(&files.open("term")?)?.unverified().clone()));
+    let body = |extension: &str, file: &FileSlice| if extension == "term" { terms.clone() } else { file.clone() };
+    let bodies = files.iter().map(|(extension, file)| (segment.segment_id(), extension, body(extension, file)));
+    let memory = RamDirectory::create();
+    let index = Index::create(Overlay::new(memory.clone(), bodies)?, segment.schema().clone(), IndexSettings::default())?;
+    // It has the whole schema as text, and nothing reads it.
+    drop(memory.delete(Path::new("meta.json")));
+
+    SegmentReader::open(&index.segment(index.new_segment_meta(segment.segment_id(), segment.max_doc())))
 }
 
 /// Opens the dictionary of a field if it is large and not verified yet.
