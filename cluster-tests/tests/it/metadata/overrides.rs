@@ -83,10 +83,11 @@ fn following_with(overrides: &Value) -> [TestNode; 2] {
 #[test]
 #[ignore = "ci"]
 fn a_delay_does_not_turn_an_override_into_the_leaders_value() {
-    let [east, west] = following_with(&json!({KEYS[0]: 0, KEYS[1]: "30s", KEYS[2]: 50}));
+    let [east, west] = following_with(&json!({KEYS[0]: 0}));
     let mut group = get(&west, GROUP)["definition"].take();
-    for delay in ["1s", "0s"] {
-        group["apply_delay"] = json!(delay);
+    let more = json!({KEYS[0]: 0, KEYS[1]: "30s", KEYS[2]: 50});
+    for (key, value) in [("apply_delay", json!("1s")), ("settings", more), ("apply_delay", json!("0s"))] {
+        group[key] = value;
         put(&west, GROUP, &group);
         syncing(&west, 1);
     }

@@ -28,7 +28,7 @@ pub(super) fn being_restored(facts: &Facts) -> BTreeSet<&str> {
             .explanations
             .iter()
             .filter(|found| found["index"] == index && found["primary"] == true)
-            .any(|found| found["can_allocate"] != "throttled")
+            .any(|found| found["can_allocate"].as_str().is_some_and(|verdict| !matches!(verdict, "throttled" | "yes")))
     };
     pending.filter(|index| !is_blocked(index)).collect()
 }

@@ -10,6 +10,8 @@ const OPERATIONS_PER_SECOND: u64 = 10_000;
 const SHARDS_PER_NODE: u64 = 2;
 /// What each shard takes of its node's time, however small it is.
 const MILLIS_PER_SHARD: u64 = 10;
+/// The share of all bytes that must have been copied before their rate counts on its own.
+const COPIED_SHARE_MIN: f64 = 0.02;
 
 fn copy_millis(work: RestoreWork) -> f64 {
     work.bytes as f64 * 1e3 / BYTES_PER_SECOND as f64
@@ -63,9 +65,11 @@ pub(super) fn time_left(done: Costs, left: Costs, elapsed: Duration, nodes: usiz
     }
     let at_common_rate = left.total() * elapsed / done.total();
 
-    // The link to a repository can be far slower than assumed, which a fast replay would hide in a common rate.
-    let spent_copying = (elapsed - done.other / nodes).max(0.0);
-    let at_copy_rate = if done.copying > 0.0 { left.copying * spent_copying / done.copying } else { 0.0 };
+    // The link to a repository can be far slower than assumed, which a fast replay would hide in a common rate. The first few bytes say
+    // nothing about it, because a slow replay of one shard may have taken all the time so far.
+    let has_sample = done.copying > COPIED_SHARE_MIN * (done.copying + left.copying);
+    let spent_copying = (elapsed - done.other * SHARDS_PER_NODE as f64).max(0.0);
+    let at_copy_rate = if has_sample { left.copying * spent_copying / done.copying } else { 0.0 };
     Duration::from_millis(at_common_rate.max(at_copy_rate) as u64)
 }
 
@@ -88,7 +92,13 @@ mod tests {
     #[test]
     fn a_fast_replay_does_not_hide_a_slow_link() {
         let done = Costs { copying: 10.0, other: 1_000.0 };
-        assert_eq!(time_left(done, copying(200.0), Duration::from_secs(5), 1).as_secs(), 80);
+        assert_eq!(time_left(done, copying(200.0), Duration::from_secs(5), 1).as_secs(), 60);
+    }
+
+    #[test]
+    fn a_long_replay_at_the_start_is_not_taken_for_a_slow_link() {
+        let done = Costs { copying: 100.0, other: 15_000.0 };
+        assert!(time_left(done, copying(128_000.0), Duration::from_secs(40), 3) < Duration::from_secs(400));
     }
 
     #[test]

@@ -30,9 +30,13 @@ pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>,
 }
 
 fn remember_replaced_values(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
-    // A journal begins with the follower's own metadata, from which nothing new can be learned about the leader's values.
-    let Some(entry) = state.replications.get(name).filter(|entry| entry.follower_uuid != leader.uuid) else { return };
-    let replaced = crate::overrides::replaced_values(&leader.settings, &entry.overrides);
+    let Some(entry) = state.replications.get(name) else { return };
+    let mut replaced = crate::overrides::replaced_values(&leader.settings, &entry.overrides);
+    // A journal begins with the follower's own metadata. If release 0.12 began it, that has the overrides in place of the leader's values.
+    if entry.follower_uuid == leader.uuid {
+        let known = replaced.iter().filter(|(key, _)| leader.settings.get(key) != entry.overrides.get(key));
+        replaced = known.map(|(key, value)| (key.to_owned(), value.clone())).collect();
+    }
     if let Some(index) = state.indices.get_mut(name).filter(|index| index.shared_settings != replaced).map(Arc::make_mut) {
         index.shared_settings = replaced;
         index.settings_version += 1;

@@ -71,9 +71,11 @@ async fn pause(services: &CcrServices, name: &str, error: &Error) {
 #[tandem_common::boxed]
 async fn round(services: &CcrServices, state: &ClusterState, group: &Group, cursor: &mut Cursor) -> Result<()> {
     // A member may have come to need the metadata while the last response was taken, which no later change would show.
-    if !in_need(state, group).is_subset(&cursor.served) {
+    let needy = in_need(state, group);
+    if !needy.is_subset(&cursor.served) {
         cursor.seen = 0;
     }
+    cursor.served.retain(|uuid| needy.contains(uuid));
     let wait = if group.is_unsettled() { RETRY_WAIT } else { POLL_WAIT };
     let there = tokio::select! {
         biased;
