@@ -363,7 +363,7 @@ mod tests {
         let edited = applied("--synchronous=false --failover off --setting number_of_replicas= --exclude=", created.clone()).unwrap();
         assert_eq!((&edited["synchronous"], edited.get("failover"), &edited["settings"]), (&json!(false), None, &json!({})));
         assert_eq!((&edited["pattern"], &edited["filters"]), (&created["pattern"], &json!({"exclude_index": []})));
-        let unset = applied("--setting routing.allocation.require.temp=null", created.clone()).unwrap();
+        let unset = applied("--setting routing.allocation.require.temp=null", created).unwrap();
         assert_eq!(unset["settings"], json!({"index.number_of_replicas": "0", "index.routing.allocation.require.temp": null}));
         assert!(applied("--from east", json!({})).is_err() && applied("--failover observe", edited).is_err());
     }
