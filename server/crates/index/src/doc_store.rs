@@ -14,10 +14,10 @@ use tantivy::directory::{FileSlice, OwnedBytes};
 use tantivy::{DocAddress, DocId, HasLen as _, SegmentOrdinal};
 
 /// The footer has the version (4 bytes), the offset of the skip index (8), the id of the compression (1), and padding.
-const FOOTER_BYTES: usize = 28;
-const UNCOMPRESSED: u8 = 0;
-const LZ4: u8 = 1;
-const ZSTD: u8 = 4;
+pub(crate) const FOOTER_BYTES: usize = 28;
+pub(crate) const UNCOMPRESSED: u8 = 0;
+pub(crate) const LZ4: u8 = 1;
+pub(crate) const ZSTD: u8 = 4;
 
 /// The most that a byte of each compression can expand to.
 const LZ4_RATIO_MAX: usize = 255;
@@ -93,7 +93,27 @@ impl DocStore {
         (found.first_doc <= doc && found.bytes.end <= self.blocks.len()).then_some(found)
     }
 
-    fn decompress(&self, bytes: Range<usize>) -> io::Result<Vec<u8>> {
+    /// Returns the documents and the bytes of each block, for a merge.
+    pub(crate) fn blocks(&self) -> io::Result<Vec<(Range<DocId>, Range<usize>)>> {
+        let mut blocks = Vec::new();
+        let mut layer = self.layers.last().map_or(&[][..], OwnedBytes::as_slice);
+        while !layer.is_empty() {
+            take_group(&mut layer, &mut blocks).ok_or_else(|| malformed("the skip index"))?;
+        }
+        if blocks.iter().all(|(_, bytes)| bytes.end <= self.blocks.len()) { Ok(blocks) } else { Err(malformed("the skip index")) }
+    }
+
+    /// Returns the id of the compression.
+    pub(crate) fn compression(&self) -> u8 {
+        self.compression
+    }
+
+    /// Returns a block as it is in the file.
+    pub(crate) fn compressed(&self, bytes: Range<usize>) -> io::Result<OwnedBytes> {
+        self.blocks.read_bytes_slice(bytes)
+    }
+
+    pub(crate) fn decompress(&self, bytes: Range<usize>) -> io::Result<Vec<u8>> {
         let stored = self.blocks.read_bytes_slice(bytes)?;
         if self.compression == UNCOMPRESSED {
             return Ok(stored.to_vec());
@@ -150,6 +170,26 @@ fn find_checkpoint(mut layer: &[u8], doc: DocId) -> Option<Checkpoint> {
             (first_doc, start) = (end_doc, end);
         }
     }
+}
+
+/// Takes a group of checkpoints from the front of a layer.
+fn take_group(layer: &mut &[u8], blocks: &mut Vec<(Range<DocId>, Range<usize>)>) -> Option<()> {
+    let count = take_number(layer)?;
+    let (mut first_doc, mut start) = (DocId::try_from(take_number(layer)?).ok()?, take_length(layer)?);
+    for _ in 0..count {
+        let end_doc = first_doc.checked_add(take_number(layer)?.try_into().ok()?)?;
+        let end = start.checked_add(take_length(layer)?)?;
+        blocks.push((first_doc..end_doc, start..end));
+        (first_doc, start) = (end_doc, end);
+    }
+    Some(())
+}
+
+/// Returns exactly the bytes of the document at index `at` of a block.
+pub(crate) fn document_bytes(block: &[u8], at: usize) -> io::Result<&[u8]> {
+    let from_start = document_at(block, at).ok_or_else(|| malformed("a block"))?;
+    let behind = document_at(block, at + 1).map_or(0, <[u8]>::len);
+    from_start.len().checked_sub(behind).map(|length| &from_start[..length]).ok_or_else(|| malformed("a block"))
 }
 
 /// Returns the bytes of a block from the start of its document at index `at`.

@@ -19,6 +19,7 @@ pub mod norms;
 mod overlay;
 pub mod schema;
 pub mod searcher;
+pub mod segment_merger;
 pub mod segment_writer;
 pub mod stored_document;
 pub mod vectors;

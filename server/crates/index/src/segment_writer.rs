@@ -2,16 +2,16 @@
 //!
 //! tantivy has its own segment writer, which takes any document, keeps the terms of all fields in one table, and its doc values in another.
 //! This one collects each field's values once, in [`Numbers`] or [`Texts`], and derives both postings and column from them. Stored fields
-//! are left to tantivy. Both writers produce identical bytes, which tests check, except that this one also marks texts without tokens, can
-//! leave overlapping tokens out of a field's length, and takes term frequencies.
+//! are left to tantivy. Both writers produce identical bytes, which tests check, except that this one shares other nodes of a term
+//! dictionary. It also marks texts without tokens, can leave overlapping tokens out of a field's length, and takes term frequencies.
 
 mod columns;
 mod field_terms;
 mod numbers;
-mod postings;
+pub(crate) mod postings;
 mod term_dictionary;
 mod texts;
-mod transducer;
+pub(crate) mod transducer;
 
 use crate::index_document::{IndexDocument, IndexValue};
 use crate::schema::{FIELD_NAMES, wordless};
@@ -225,4 +225,4 @@ pub fn add_segment(
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

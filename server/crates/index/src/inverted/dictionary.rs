@@ -23,10 +23,10 @@ const BLOCK_TERMS: usize = 256;
 /// A header has the offset of the packed entries (8 bytes), the first entry (28), and three bit widths.
 const HEADER_BYTES: usize = 39;
 
-pub(super) struct LazyDictionary {
-    whole: LazyBytes,
-    transducer: Fst<OwnedBytes>,
-    root: CompiledAddr,
+pub(crate) struct LazyDictionary {
+    pub(super) whole: LazyBytes,
+    pub(super) transducer: Fst<OwnedBytes>,
+    pub(super) root: CompiledAddr,
     headers: LazyBytes,
     packed: LazyBytes,
 }
@@ -55,7 +55,7 @@ struct Frame<'d, S> {
 
 impl LazyDictionary {
     /// Verifies all that tantivy reads when it opens the same dictionary.
-    pub(super) fn open(whole: LazyBytes) -> io::Result<Self> {
+    pub(crate) fn open(whole: LazyBytes) -> io::Result<Self> {
         let entries_bytes = take::<8>(&mut whole.read_last::<FOOTER_BYTES>()?.as_slice())?;
         let end = whole.len() - FOOTER_BYTES;
         let entries_start = end.checked_sub(entries_bytes).filter(|start| *start >= 2 * PAIR_BYTES).ok_or_else(malformed)?;
@@ -132,7 +132,7 @@ impl LazyDictionary {
         }
     }
 
-    fn entry(&self, ordinal: u64) -> io::Result<TermInfo> {
+    pub(super) fn entry(&self, ordinal: u64) -> io::Result<TermInfo> {
         let header_start = ordinal as usize / BLOCK_TERMS * HEADER_BYTES;
         let mut header = self.headers.read(header_start..header_start + HEADER_BYTES)?;
         let offset = take::<8>(&mut header)?;

@@ -7,7 +7,8 @@
 //!
 //! `SegmentReader::inverted_index` stays safe, and suits code that reads every term anyway.
 
-mod dictionary;
+pub(crate) mod cursor;
+pub(crate) mod dictionary;
 #[cfg(test)]
 mod tests;
 

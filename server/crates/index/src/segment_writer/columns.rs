@@ -5,6 +5,7 @@
 //! The file has the columns in the order of their names, a table of their ranges, and a footer. A column has a dictionary if it holds
 //! strings, an index of its documents, its values, and the lengths of the parts before those.
 
+use crate::segment_merger::column_type;
 use std::io::{self, Write};
 use tantivy::DocId;
 use tantivy::columnar::ColumnType;
@@ -27,15 +28,7 @@ pub(super) struct Columns<'s> {
 
 /// The type of a field's column, if it has one. tantivy ends a name at a NUL, and so leaves such a column out.
 fn type_of(entry: &FieldEntry) -> Option<ColumnType> {
-    let column_type = match entry.field_type().value_type() {
-        Type::I64 => ColumnType::I64,
-        Type::U64 => ColumnType::U64,
-        Type::F64 => ColumnType::F64,
-        Type::Bool => ColumnType::Bool,
-        Type::IpAddr => ColumnType::IpAddr,
-        Type::Str => ColumnType::Str,
-        _ => return None,
-    };
+    let column_type = column_type(entry.field_type().value_type())?;
     (entry.is_fast() && !entry.name().contains('\0')).then_some(column_type)
 }
 

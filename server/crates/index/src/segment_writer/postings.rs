@@ -12,7 +12,9 @@ use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, Segment};
 
 /// The number of documents in a block of postings.
-const BLOCK_DOCS: usize = 128;
+pub(crate) const BLOCK_DOCS: usize = 128;
+/// Postings are handed to their file in pieces of this size.
+const PIECE_BYTES: usize = 64 << 10;
 /// Positions go to their serializer in batches, because most documents have a term only once.
 const POSITIONS_PER_BATCH: usize = 1_024;
 
@@ -25,7 +27,7 @@ pub(super) struct Occurrence {
 }
 
 /// The files of terms, postings and positions.
-pub(super) struct InvertedFiles {
+pub(crate) struct InvertedFiles {
     terms: CompositeWrite,
     postings: CompositeWrite,
     positions: CompositeWrite,
@@ -34,7 +36,7 @@ pub(super) struct InvertedFiles {
 
 impl InvertedFiles {
     /// The norms of the segment must have been written.
-    pub(super) fn create(segment: &Segment) -> tantivy::Result<Self> {
+    pub(crate) fn create(segment: &Segment) -> tantivy::Result<Self> {
         let create = |component| segment.open_write(component).map(CompositeWrite::wrap);
         Ok(InvertedFiles {
             norms: FieldNormReaders::open(segment.open_read(SegmentComponent::FieldNorms)?)?,
@@ -45,7 +47,7 @@ impl InvertedFiles {
     }
 
     /// Begins a field whose terms occur `tokens` times in all.
-    pub(super) fn field(&mut self, field: Field, record: IndexRecordOption, tokens: u64) -> tantivy::Result<InvertedField<'_>> {
+    pub(crate) fn field(&mut self, field: Field, record: IndexRecordOption, tokens: u64) -> tantivy::Result<InvertedField<'_>> {
         let norms = self.norms.get_field(field)?;
         let postings_file: &mut dyn Write = self.postings.for_field(field);
         let positions_file: &mut dyn Write = self.positions.for_field(field);
@@ -54,17 +56,19 @@ impl InvertedFiles {
             record,
             average_length: norms.as_ref().map_or(0.0, |norms| tokens as f32 / norms.num_docs() as f32),
             norms,
-            dictionary: TermDictionary::new(),
-            terms_file: self.terms.for_field(field),
+            dictionary: TermDictionary::new(self.terms.for_field(field)),
             postings: Vec::new(),
+            postings_written: 0,
             postings_file,
             for_rare_terms: PostingsSerializer::new(0.0, record, None),
+            for_frequent_term: None,
+            documents: 0,
             positions: record.has_positions().then(|| PositionSerializer::new(positions_file)),
             deltas: Vec::new(),
         })
     }
 
-    pub(super) fn close(self) -> io::Result<()> {
+    pub(crate) fn close(self) -> io::Result<()> {
         self.terms.close()?;
         self.postings.close()?;
         self.positions.close()
@@ -72,17 +76,21 @@ impl InvertedFiles {
 }
 
 /// The field that is being written.
-pub(super) struct InvertedField<'a> {
+pub(crate) struct InvertedField<'a> {
     record: IndexRecordOption,
     average_length: f32,
     norms: Option<FieldNormReader>,
-    dictionary: TermDictionary,
-    terms_file: &'a mut dyn Write,
+    dictionary: TermDictionary<'a>,
+    /// The postings that follow the `postings_written` bytes in their file.
     postings: Vec<u8>,
+    postings_written: usize,
     postings_file: &'a mut dyn Write,
     /// Serves the terms that fill no block. It has no norms, from which it would compute a table of scores for each term. A serializer that
     /// has written a block cannot be used again.
     for_rare_terms: PostingsSerializer,
+    for_frequent_term: Option<PostingsSerializer>,
+    /// How many documents the current term has so far.
+    documents: u32,
     positions: Option<PositionSerializer<&'a mut dyn Write>>,
     deltas: Vec<u32>,
 }
@@ -90,18 +98,8 @@ pub(super) struct InvertedField<'a> {
 impl InvertedField<'_> {
     /// Adds the next term in order, with its occurrences in the order of their documents.
     pub(super) fn add(&mut self, term: &[u8], occurrences: &[Occurrence]) -> io::Result<()> {
-        let by_doc = || occurrences.chunk_by(|one, next| one.doc == next.doc);
-        let documents = occurrences.len() - occurrences.windows(2).filter(|pair| pair[0].doc == pair[1].doc).count();
-        let postings_start = self.postings.len();
-        let positions_start = self.positions_end();
-        let mut own;
-        let serializer = if documents < BLOCK_DOCS {
-            &mut self.for_rare_terms
-        } else {
-            own = PostingsSerializer::new(self.average_length, self.record, self.norms.clone());
-            &mut own
-        };
-        serializer.new_term(documents as u32, self.record.has_freq());
+        self.begin_term(occurrences.len());
+        let by_doc = occurrences.chunk_by(|one, next| one.doc == next.doc);
         if let Some(positions) = &mut self.positions {
             let mut last = Occurrence::default();
             for batch in occurrences.chunks(POSITIONS_PER_BATCH) {
@@ -113,26 +111,75 @@ impl InvertedField<'_> {
                 }));
                 positions.write_positions_delta(&self.deltas);
             }
-            by_doc().for_each(|in_doc| serializer.write_doc(in_doc[0].doc, in_doc.len() as u32));
-            positions.close_term()?;
+            self.add_documents(by_doc.map(|in_doc| (in_doc[0].doc, in_doc.len() as u32)));
         } else {
-            // The serializer ignores the frequency in a field that has none.
             let frequency = |in_doc: &[Occurrence]| in_doc.iter().fold(0_u32, |sum, next| sum.saturating_add(next.position));
-            by_doc().for_each(|in_doc| serializer.write_doc(in_doc[0].doc, frequency(in_doc)));
+            self.add_documents(by_doc.map(|in_doc| (in_doc[0].doc, frequency(in_doc))));
         }
-        serializer.close_term(documents as u32, &mut self.postings)?;
-        let (postings_range, positions_range) = (postings_start..self.postings.len(), positions_start..self.positions_end());
-        self.dictionary.add(term, TermInfo { doc_freq: documents as u32, postings_range, positions_range });
+        self.end_term(term)
+    }
+
+    /// Begins the next term in order, which has at most `documents_max` documents.
+    #[inline]
+    pub(crate) fn begin_term(&mut self, documents_max: usize) {
+        let serializer = if documents_max < BLOCK_DOCS {
+            &mut self.for_rare_terms
+        } else {
+            self.for_frequent_term.insert(PostingsSerializer::new(self.average_length, self.record, self.norms.clone()))
+        };
+        // The count only scales the scores among which the serializer finds the best of each block. It must not exceed the segment's.
+        serializer.new_term(1, self.record.has_freq());
+    }
+
+    /// Adds ascending documents to the current term, each with its frequency. That is ignored in a field without frequencies.
+    #[inline]
+    pub(crate) fn add_documents(&mut self, documents: impl Iterator<Item = (DocId, u32)>) {
+        let serializer = self.for_frequent_term.as_mut().unwrap_or(&mut self.for_rare_terms);
+        for (doc, frequency) in documents {
+            serializer.write_doc(doc, frequency);
+            self.documents += 1;
+        }
+    }
+
+    /// Adds positions to the current term, each as the distance from the one before it in its document.
+    pub(crate) fn add_position_deltas(&mut self, deltas: &[u32]) {
+        if let Some(positions) = &mut self.positions {
+            positions.write_positions_delta(deltas);
+        }
+    }
+
+    /// Ends the current term. One without documents is left out.
+    pub(crate) fn end_term(&mut self, term: &[u8]) -> io::Result<()> {
+        let doc_freq = std::mem::take(&mut self.documents);
+        if doc_freq > 0 {
+            let (postings_start, positions_start) = (self.postings_end(), self.positions_end());
+            self.for_frequent_term.as_mut().unwrap_or(&mut self.for_rare_terms).close_term(doc_freq, &mut self.postings)?;
+            self.positions.as_mut().map_or(Ok(()), PositionSerializer::close_term)?;
+            let postings_range = postings_start..self.postings_end();
+            let positions_range = positions_start..self.positions_end();
+            self.dictionary.add(term, TermInfo { doc_freq, postings_range, positions_range })?;
+        }
+        self.for_frequent_term = None;
+
+        if self.postings.len() >= PIECE_BYTES {
+            self.postings_file.write_all(&self.postings)?;
+            self.postings_written = self.postings_end();
+            self.postings.clear();
+        }
         Ok(())
+    }
+
+    fn postings_end(&self) -> usize {
+        self.postings_written + self.postings.len()
     }
 
     fn positions_end(&self) -> usize {
         self.positions.as_ref().map_or(0, |positions| positions.written_bytes() as usize)
     }
 
-    pub(super) fn close(self) -> io::Result<()> {
+    pub(crate) fn close(self) -> io::Result<()> {
         self.postings_file.write_all(&self.postings)?;
-        self.dictionary.write(self.terms_file)
+        self.dictionary.close()
     }
 }
 

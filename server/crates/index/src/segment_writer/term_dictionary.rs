@@ -13,7 +13,8 @@ const BLOCK_TERMS: usize = 256;
 /// The version of the format, and the code of dictionaries with a transducer.
 const FOOTER: [u32; 2] = [1, 1];
 
-pub(super) struct TermDictionary {
+pub(super) struct TermDictionary<'f> {
+    file: &'f mut dyn Write,
     transducer: Transducer,
     terms: u64,
     block: Vec<TermInfo>,
@@ -21,19 +22,20 @@ pub(super) struct TermDictionary {
     packed: Vec<u8>,
 }
 
-impl TermDictionary {
-    pub(super) fn new() -> Self {
-        TermDictionary { transducer: Transducer::new(), terms: 0, block: Vec::new(), headers: Vec::new(), packed: Vec::new() }
+impl<'f> TermDictionary<'f> {
+    pub(super) fn new(file: &'f mut dyn Write) -> Self {
+        TermDictionary { file, transducer: Transducer::new(), terms: 0, block: Vec::new(), headers: Vec::new(), packed: Vec::new() }
     }
 
     /// Adds the next term in order. Its postings and positions must follow those of the one before.
-    pub(super) fn add(&mut self, term: &[u8], info: TermInfo) {
-        self.transducer.add(term);
+    pub(super) fn add(&mut self, term: &[u8], info: TermInfo) -> io::Result<()> {
+        self.transducer.add(term, self.file)?;
         self.terms += 1;
         self.block.push(info);
         if self.block.len() == BLOCK_TERMS {
             self.end_block();
         }
+        Ok(())
     }
 
     fn end_block(&mut self) {
@@ -62,17 +64,14 @@ impl TermDictionary {
         self.block.clear();
     }
 
-    pub(super) fn write(mut self, to: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn close(mut self) -> io::Result<()> {
         self.end_block();
-        let mut bytes = self.transducer.finish()?;
-        let start = bytes.len();
-        bytes.extend([self.headers.len() as u64, self.terms].into_iter().flat_map(u64::to_le_bytes));
-        bytes.extend(self.headers);
-        bytes.extend(self.packed);
-        let length = (bytes.len() - start) as u64;
-        bytes.extend(length.to_le_bytes());
-        bytes.extend(FOOTER.into_iter().flat_map(u32::to_le_bytes));
-        to.write_all(&bytes)
+        self.transducer.finish(self.file)?;
+        let counts = [self.headers.len() as u64, self.terms].map(u64::to_le_bytes);
+        let parts = [counts.as_flattened(), &self.headers, &self.packed];
+        parts.iter().try_for_each(|part| self.file.write_all(part))?;
+        self.file.write_all(&parts.iter().map(|part| part.len() as u64).sum::<u64>().to_le_bytes())?;
+        self.file.write_all(FOOTER.map(u32::to_le_bytes).as_flattened())
     }
 }
 

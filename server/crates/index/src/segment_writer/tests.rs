@@ -4,12 +4,15 @@ use super::*;
 use proptest::prelude::*;
 use std::net::Ipv6Addr;
 use tandem_common::hash::murmur3_128;
+use tantivy::directory::CompositeFile;
 use tantivy::indexer::AddOperation;
+use tantivy::postings::TermInfo;
 use tantivy::schema::{FAST, INDEXED, IndexRecordOption, IpAddrOptions, STORED, STRING, TextFieldIndexing, TextOptions};
+use tantivy::termdict::TermDictionary;
 use tantivy::tokenizer::{MAX_TOKEN_LEN, PreTokenizedString, Token};
 
 /// A keyword field, a text field with norms, one without, a field of each numeric type, and other kinds of columns.
-fn schema() -> Schema {
+pub(crate) fn schema() -> Schema {
     let mut builder = Schema::builder();
     builder.add_text_field("word", STRING | FAST | STORED);
     let text = |norms: bool| {
@@ -52,13 +55,13 @@ fn value() -> impl Strategy<Value = (u32, IndexValue)> {
 }
 
 /// The values of a document, each with the number of its field.
-type Document = Vec<(u32, IndexValue)>;
+pub(crate) type Document = Vec<(u32, IndexValue)>;
 
-fn document(values: &[(u32, IndexValue)]) -> IndexDocument {
+pub(crate) fn document(values: &[(u32, IndexValue)]) -> IndexDocument {
     IndexDocument::new(values.iter().map(|(field, value)| (Field::from_field_id(*field), value.clone())).collect(), None)
 }
 
-fn read(segment: &Segment, extension: &str) -> Vec<u8> {
+pub(crate) fn read(segment: &Segment, extension: &str) -> Vec<u8> {
     segment.open_read(SegmentComponent::Custom(extension.to_owned())).unwrap().read_bytes().unwrap().to_vec()
 }
 
@@ -74,8 +77,36 @@ fn differences(documents: &[Document]) -> Vec<&'static str> {
     }
     library.finalize().unwrap();
     let ours = writer.finish().unwrap();
-    let extensions = ["fieldnorm", "term", "idx", "pos", "fast", "store"].into_iter();
-    extensions.filter(|extension| read(&ours, extension) != read(&theirs, extension)).collect()
+    let extensions = ["fieldnorm", "idx", "pos", "fast", "store"].into_iter();
+    let differing = extensions.filter(|extension| read(&ours, extension) != read(&theirs, extension));
+    differing.chain((terms(&ours) != terms(&theirs)).then_some("term")).collect()
+}
+
+/// Returns the terms of all fields with their entries, as tantivy streams them. Each must also be found by a lookup.
+pub(crate) fn terms(segment: &Segment) -> Vec<(Field, Vec<u8>, TermInfo)> {
+    let file = CompositeFile::open(&segment.open_read(SegmentComponent::Terms).unwrap()).unwrap();
+    let mut terms = Vec::new();
+    for (field, _) in segment.schema().fields() {
+        let Some(bytes) = file.open_read(field) else { continue };
+        let dictionary = TermDictionary::open(bytes).unwrap();
+        let mut stream = dictionary.stream().unwrap();
+        while let Some((term, info)) = stream.next() {
+            assert_eq!(dictionary.get(term).unwrap().as_ref(), Some(info));
+            terms.push((field, term.to_vec(), info.clone()));
+        }
+    }
+    terms
+}
+
+#[test]
+fn a_long_ending_that_recurs_is_shared() {
+    let mut writer = SegmentWriter::begin(Index::create_in_ram(schema()).new_segment()).unwrap();
+    for number in 0..1_000_u32 {
+        let text = format!("{:x}{}", murmur3_128(&number.to_le_bytes()).0 >> 40, "/the/same/long/ending".repeat(5));
+        writer.add(&document(&[(11, IndexValue::Text(text))])).unwrap();
+    }
+    let bytes = read(&writer.finish().unwrap(), "term").len();
+    assert!(bytes < 20 * 1_000, "{bytes}");
 }
 
 #[test]
@@ -114,7 +145,7 @@ fn seeded_value(field: u32, chance: u64) -> IndexValue {
 }
 
 /// Documents that have a number of values from `counts` in each field.
-fn seeded_documents(documents: u32, counts: &[u32]) -> Vec<Document> {
+pub(crate) fn seeded_documents(documents: u32, counts: &[u32]) -> Vec<Document> {
     let chance = |seed: [u32; 3]| murmur3_128(seed.map(u32::to_le_bytes).as_flattened()).0;
     let values = |doc: u32, field: u32| {
         let count = counts[chance([doc, field, u32::MAX]) as usize % counts.len()];

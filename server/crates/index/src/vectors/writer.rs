@@ -115,7 +115,7 @@ impl VectorsWriter {
     }
 }
 
-/// The hook that merges the vector files when tantivy merges segments.
+/// Writes and merges vector files. As a plugin, it names them to tantivy.
 pub struct VectorsPlugin {
     /// A graph is abandoned once this is false.
     can_write: Box<dyn Fn() -> bool + Send + Sync>,
@@ -124,13 +124,35 @@ pub struct VectorsPlugin {
 }
 
 impl VectorsPlugin {
-    /// Creates the hook for one index writer.
+    /// Creates the plugin.
     pub fn new(can_write: impl Fn() -> bool + Send + Sync + 'static, graph_threshold: &Arc<AtomicUsize>) -> Self {
         Self { can_write: Box::new(can_write), graph_threshold: Arc::clone(graph_threshold) }
     }
 
     fn needs_graph(&self, vectors: usize) -> bool {
         vectors >= self.graph_threshold.load(Ordering::Relaxed).max(GRAPH_VECTORS_MIN)
+    }
+
+    /// Writes the vector files of `target` from the live documents of `readers`.
+    pub(crate) fn merge_segments(&self, readers: &[SegmentReader], target: &Segment) -> tantivy::Result<()> {
+        let sources = readers.iter().map(open_live_fields).collect::<tantivy::Result<Vec<_>>>()?;
+        let mut infos: Vec<FieldInfo> = sources.iter().flatten().map(|vectors| vectors.info).collect();
+        // The last one of a field counts. If the sources differ, that is one with floats, which can hold the elements of all.
+        infos.sort_by_key(|info| info.encoding != Encoding::Bytes);
+        let mut fields: BTreeMap<u32, FieldInfo> = BTreeMap::new();
+        fields.extend(infos.into_iter().map(|info| (info.field, info)));
+        if fields.is_empty() {
+            return Ok(());
+        }
+        let (mut file, mut bases) = (SectionWriter::create(target, VECTORS)?, BTreeMap::new());
+        for (field, info) in fields {
+            let of_field = sources.iter().map(|all| all.iter().find(|vectors| vectors.info.field == field));
+            let Concatenated { rows, docs, base } = concatenate(info, readers.iter().zip(of_field))?;
+            self.write_field(&mut file, info, &rows, &docs)?;
+            bases.extend(base.map(|base| (field, base)));
+        }
+        file.finish()?;
+        self.write_graphs(target, &bases)
     }
 
     /// Writes the vectors of a field, and their codes.
@@ -184,24 +206,7 @@ impl SegmentPlugin for VectorsPlugin {
     }
 
     fn merge(&self, merge: PluginMergeContext<'_>) -> tantivy::Result<()> {
-        let sources = merge.readers.iter().map(open_live_fields).collect::<tantivy::Result<Vec<_>>>()?;
-        let mut infos: Vec<FieldInfo> = sources.iter().flatten().map(|vectors| vectors.info).collect();
-        // The last one of a field counts. If the sources differ, that is one with floats, which can hold the elements of all.
-        infos.sort_by_key(|info| info.encoding != Encoding::Bytes);
-        let mut fields: BTreeMap<u32, FieldInfo> = BTreeMap::new();
-        fields.extend(infos.into_iter().map(|info| (info.field, info)));
-        if fields.is_empty() {
-            return Ok(());
-        }
-        let (mut file, mut bases) = (SectionWriter::create(merge.target_segment, VECTORS)?, BTreeMap::new());
-        for (field, info) in fields {
-            let of_field = sources.iter().map(|all| all.iter().find(|vectors| vectors.info.field == field));
-            let Concatenated { rows, docs, base } = concatenate(info, merge.readers.iter().zip(of_field))?;
-            self.write_field(&mut file, info, &rows, &docs)?;
-            bases.extend(base.map(|base| (field, base)));
-        }
-        file.finish()?;
-        self.write_graphs(merge.target_segment, &bases)
+        self.merge_segments(merge.readers, merge.target_segment)
     }
 }
 
