@@ -348,7 +348,7 @@ impl IndexShard {
             get_missing: inner.counters.get_missing.load(Ordering::Relaxed),
             rejected_documents: inner.counters.rejected_documents.load(Ordering::Relaxed),
             noop_updates: inner.counters.noop_updates.load(Ordering::Relaxed),
-            // A force merge counts between its steps too.
+            // A force merge counts while it waits, too.
             merges_running: inner.merges.running().max(inner.work.merging.load(Ordering::Relaxed) as u64),
             query: inner.counters.query.total(),
             fetch: inner.counters.fetch.total(),

@@ -76,6 +76,15 @@ pub struct ParsedOperation {
 }
 
 impl ParsedOperation {
+    /// Returns about the size that the write has in the translog.
+    pub(crate) fn bytes(&self) -> usize {
+        let source = match &self.operation.kind {
+            WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => source.len(),
+            WriteKind::Delete => 0,
+        };
+        source + OPERATION_OVERHEAD_BYTES
+    }
+
     /// Makes the batch end after this write, unless it is newly sequenced with `expected_version`. It is for a write from whose result
     /// later ones were computed.
     #[must_use]

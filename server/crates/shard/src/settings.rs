@@ -3,8 +3,8 @@
 use crate::store::codec::Codec;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{
-    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, KNN_DERIVED_SOURCE, REFRESH_INTERVAL,
-    RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
+    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, KNN_DERIVED_SOURCE, MAX_MERGED_SEGMENT,
+    REFRESH_INTERVAL, RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
 };
 use tandem_common::{Setting, Settings};
 use tandem_mapping::DocumentLimits;
@@ -38,6 +38,7 @@ pub(crate) struct ShardSettings {
     /// Whether the vectors of a new document are rounded to 32-bit floats in its source.
     pub(crate) rounds_vectors: bool,
     pub(crate) codec: Codec,
+    pub(crate) merged_segment_bytes_max: u64,
 }
 
 impl ShardSettings {
@@ -63,6 +64,7 @@ impl ShardSettings {
                 .unwrap_or(usize::MAX),
             rounds_vectors: KNN_DERIVED_SOURCE.get(settings),
             codec: Codec::of(settings),
+            merged_segment_bytes_max: bytes(MAX_MERGED_SEGMENT),
             lease_period: RETENTION_LEASE_PERIOD.get(settings),
             retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),
         }

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::SeqNo;
-use tandem_common::env::{clock, simulation};
+use tandem_common::env::clock;
+use tandem_common::throttle::{Pacing, Throttle};
 
 /// An event count and the total time spent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -214,21 +215,38 @@ impl IndexShard {
     }
 }
 
-/// Counts the merges of one index.
-#[derive(Debug, Default)]
+/// Counts the merges of one index, and slows its writes while they fall behind.
 pub(crate) struct MergeCounts {
     started: AtomicU64,
     docs: AtomicU64,
     running: AtomicU64,
-    ended: AtomicU64,
     micros: AtomicU64,
+    /// The bytes a second to which writes are limited; 0 if they are not.
+    write_rate: Arc<AtomicU64>,
+    writes: Throttle,
     /// While this is locked, a merge stops after it has begun.
     #[cfg(test)]
     pub(crate) pause: tokio::sync::Mutex<()>,
 }
 
+impl Default for MergeCounts {
+    fn default() -> Self {
+        let write_rate = Arc::new(AtomicU64::new(0));
+        let rate = Arc::clone(&write_rate);
+        Self {
+            started: AtomicU64::new(0),
+            docs: AtomicU64::new(0),
+            running: AtomicU64::new(0),
+            micros: AtomicU64::new(0),
+            write_rate,
+            writes: Throttle::new(Pacing::Deferred, move || rate.load(Ordering::Relaxed)),
+            #[cfg(test)]
+            pause: tokio::sync::Mutex::default(),
+        }
+    }
+}
+
 /// Counts as a running merge until it is dropped.
-#[derive(Debug)]
 pub(crate) struct RunningMerge {
     counts: Arc<MergeCounts>,
     since: clock::Instant,
@@ -236,12 +254,8 @@ pub(crate) struct RunningMerge {
 
 impl Drop for RunningMerge {
     fn drop(&mut self) {
-        // A merge thread is outside a simulation, and its clock is the real one.
-        if !simulation::is_active() {
-            let micros = clock::now().saturating_duration_since(self.since).as_micros();
-            self.counts.micros.fetch_add(u64::try_from(micros).unwrap_or(0), Ordering::Relaxed);
-        }
-        self.counts.ended.fetch_add(1, Ordering::Relaxed);
+        let micros = clock::now().saturating_duration_since(self.since).as_micros();
+        self.counts.micros.fetch_add(u64::try_from(micros).unwrap_or(0), Ordering::Relaxed);
         self.counts.running.fetch_sub(1, Ordering::Relaxed);
     }
 }
@@ -263,9 +277,21 @@ impl MergeCounts {
         self.running.load(Ordering::Relaxed)
     }
 
-    /// Whether one of the first `started` merges still runs. They run in the order of their start.
-    pub(crate) fn runs_one_of(&self, started: u64) -> bool {
-        self.running() > 0 && self.ended.load(Ordering::Relaxed) < started
+    /// Sets or lifts the limit on the bytes of writes a second.
+    pub(crate) fn limit_writes(&self, rate: Option<u64>) {
+        self.write_rate.store(rate.unwrap_or(0), Ordering::Relaxed);
+    }
+
+    /// Returns the limit on the bytes of writes a second, if there is one.
+    pub(crate) fn write_rate(&self) -> Option<u64> {
+        Some(self.write_rate.load(Ordering::Relaxed)).filter(|rate| *rate > 0)
+    }
+
+    /// Waits for the turn of a write of this size, if writes are limited. At `limit` the write goes ahead anyway.
+    pub(crate) async fn admit_write(&self, bytes: impl FnOnce() -> usize, limit: clock::Instant) {
+        if self.write_rate().is_some() {
+            clock::timeout(limit.saturating_duration_since(clock::now()), self.writes.admit(bytes() as u64)).await;
+        }
     }
 
     /// The merges that were started, and the time of those that have ended.

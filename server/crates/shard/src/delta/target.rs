@@ -144,9 +144,8 @@ impl Work {
             files.link_into(&to)?;
             Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?.0
         };
-        engine.limit_segments_by(inner.buffer.writers());
-        engine.set_codec(inner.codec());
-        engine.set_graph_threshold(inner.settings.load().graph_threshold);
+        engine.limit_by(inner.buffer.writers());
+        engine.configure(&inner.settings.load(), inner.codec());
         let mut work = Work {
             id,
             base,
@@ -419,8 +418,7 @@ impl IndexShard {
         let work = add_kept(work).await?;
         let work = add_above(work, peer).await?;
         let work = add_shared(work, peer, wanted).await?;
-        let mut work = add_tombstones(work, peer).await?;
-        work.engine.limit_by(inner.buffer.writers());
+        let work = add_tombstones(work, peer).await?;
         let turn = inner.buffer.writers().turn().await?;
         blocking::run_in(Lane::Express, move || {
             let _turn = turn;
@@ -490,8 +488,7 @@ impl IndexShard {
             Ok(OpenedStore::open_locked(&open, lock)?.assemble(open))
         })
         .await?;
-        // The resync has abandoned its merges.
-        switched.inner.engine.lock().await.postpone_merges();
+        // The resync has abandoned its merges, and the indexing loop starts them again.
         switched.inner.wake_index();
         Ok(switched)
     }

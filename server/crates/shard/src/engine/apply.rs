@@ -1,27 +1,21 @@
 //! Applies operations to the index by adding and deleting documents.
 
-use super::open_segment::OpenSegment;
-use super::{Engine, failed};
+use super::lane::{Indexer, Lane};
+use super::writers::Helpers;
+use super::{CommitPayload, Engine};
 use crate::delta::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
 use std::collections::HashSet;
 use std::sync::Arc;
-use tandem_common::env::heap;
 use tandem_common::{Error, Result, SeqNo, planted};
-use tandem_index::derived_source;
-use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::DocumentMeta;
-use tandem_index::vectors::VectorsWriter;
-use tandem_mapping::{ParseMode, ParsedDocument};
-
-/// Bytes of `_source` indexed between two checks of the open segment's memory use.
-const BYTES_PER_LOOK: usize = 256 << 10;
+use tandem_mapping::ParsedDocument;
 
 /// A batch is searched for superseded operations only if this many of its operations replace a document.
 const REPLACEMENTS_MIN: usize = 16;
 
 /// Returns for each operation whether a later one of the batch is known to replace or delete its document.
-pub(crate) fn find_superseded(operations: &[Arc<LoggedOperation>]) -> Vec<bool> {
+fn find_superseded(operations: &[Arc<LoggedOperation>]) -> Vec<bool> {
     let mut superseded = vec![false; operations.len()];
     if operations.iter().filter(|operation| !operation.fresh).count() >= REPLACEMENTS_MIN {
         let mut replaced: HashSet<&str, foldhash::fast::RandomState> = HashSet::default();
@@ -36,8 +30,8 @@ pub(crate) fn find_superseded(operations: &[Arc<LoggedOperation>]) -> Vec<bool> 
 /// A document to index.
 pub(crate) struct Record<'a> {
     pub(super) meta: DocumentMeta<'a>,
-    mapping_version: u64,
-    origin: Option<i64>,
+    pub(super) mapping_version: u64,
+    pub(super) origin: Option<i64>,
 }
 
 impl<'a> Record<'a> {
@@ -57,122 +51,127 @@ impl<'a> Record<'a> {
     }
 }
 
+/// What an operation does to the index.
+struct Change<'a> {
+    /// The id whose documents it deletes first.
+    removed: Option<&'a str>,
+    /// The operation, if its document is to be indexed.
+    added: Option<&'a LoggedOperation>,
+}
+
+/// Cuts a batch into at most `count` runs, whose documents have about the same size. Returns the length of each.
+fn cut_into_runs(changes: &[Change<'_>], count: usize) -> Vec<usize> {
+    let bytes_of = |change: &Change<'_>| change.added.map_or(0, LoggedOperation::bytes);
+    let total: usize = changes.iter().map(bytes_of).sum();
+    let mut lengths = vec![0];
+    let mut before = 0;
+    for change in changes {
+        if change.added.is_some() && before * count >= total * lengths.len() {
+            lengths.push(0);
+        }
+        before += bytes_of(change);
+        lengths.last_mut().into_iter().for_each(|length| *length += 1);
+    }
+    lengths
+}
+
 impl Engine {
-    /// Applies the next operation in sequence. `document` is the parsed document, if the primary kept it. Otherwise the source is parsed
-    /// again. A malformed document never causes an error.
-    pub(crate) fn apply(&mut self, operation: &LoggedOperation, document: Option<ParsedDocument>) -> Result<()> {
-        self.apply_record(operation, Record::of_operation(operation), document)
-    }
-
-    /// As [`Self::apply`], without indexing the document. The operation that supersedes it must be applied before the next commit.
-    pub(crate) fn apply_superseded(&mut self, operation: &LoggedOperation) -> Result<()> {
-        self.unindexable.remove(&operation.seq_no);
-        self.apply_record(operation, None, None)
-    }
-
-    fn apply_record(&mut self, operation: &LoggedOperation, record: Option<Record<'_>>, document: Option<ParsedDocument>) -> Result<()> {
-        if operation.seq_no != self.applied.next() {
-            return Err(Error::internal(format!("operation [{}] does not follow [{}]", operation.seq_no, self.applied)));
+    /// Applies the next operations in sequence, on this thread and on `helpers`. `parsed` has the document of each that the primary has
+    /// kept. The other sources are parsed again. A malformed document never causes an error.
+    pub(crate) fn apply(
+        &mut self,
+        operations: &[Arc<LoggedOperation>],
+        mut parsed: Vec<Option<ParsedDocument>>,
+        helpers: &Helpers,
+        payload: impl FnOnce(SeqNo) -> CommitPayload,
+    ) -> Result<()> {
+        let mut last = self.applied;
+        for operation in operations {
+            if operation.seq_no != last.next() {
+                return Err(Error::internal(format!("operation [{}] does not follow [{last}]", operation.seq_no)));
+            }
+            last = operation.seq_no;
         }
         self.begin()?;
-        let mut added = record;
+        // After a failure, this bounds the search for the record that has caused it.
+        self.applied = last;
+
+        let is_superseded = find_superseded(operations);
+        let changes: Vec<_> =
+            operations.iter().zip(is_superseded).map(|(operation, is_superseded)| self.change(operation, is_superseded)).collect();
+        self.removal.ids.extend(changes.iter().filter_map(|change| change.removed).map(Box::from));
+        parsed.resize_with(changes.len(), || None);
+        self.fill_lanes(&changes, &mut parsed, helpers)?;
+
+        self.unindexable.clear();
+        self.operation_id_max = operations.iter().map(|operation| operation.operation_id).fold(self.operation_id_max, u64::max);
+        self.changed();
+        if self.lanes.iter().any(Lane::has_written) { self.commit_with(helpers, payload) } else { Ok(()) }
+    }
+
+    /// The document of a superseded operation is left out. The one that supersedes it is in the same batch, and so in the same commit.
+    fn change<'a>(&self, operation: &'a LoggedOperation, is_superseded: bool) -> Change<'a> {
+        let mut added = (!is_superseded && matches!(operation.kind, LoggedKind::Index { .. })).then_some(operation);
         let mut replaces = !operation.fresh;
         planted!(DeletionLost, self.directory.root(), replaces &= added.is_some());
-        if replaces {
-            self.remove_document(&operation.id);
-        }
         planted!(ReplicatedDocumentLost, added = added.filter(|_| operation.seq_no.0 % 50 != 49));
-        if let Some(record) = added {
-            self.add_document(&record, document)?;
-        }
-        self.applied = operation.seq_no;
-        self.operation_id_max = self.operation_id_max.max(operation.operation_id);
-        self.changed();
-        Ok(())
+        Change { removed: replaces.then_some(&operation.id), added }
     }
 
-    /// Returns the tantivy documents of a record with all its fields. Parses the source unless `parsed` is given.
-    pub(super) fn with_fields(&self, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Vec<IndexDocument> {
-        let Record { meta, mapping_version, origin } = record;
-        assert!(!planted::fails_on(&meta.source), "a planted failure in indexing");
-        let parse = || self.schema.mapping().parse_document(meta.id, &meta.source, ParseMode::Replay(*mapping_version)).unwrap_or_default();
-        let mut parsed = parsed.unwrap_or_else(parse);
-        self.schema.analyze_values(&mut parsed, self.index.tokenizers(), &self.analysis);
-        let mut documents = self.schema.documents(parsed, meta.clone());
-        self.schema.set_origin(&mut documents, *origin);
-        derived_source::pack_stored(&self.schema, &meta.source, &mut documents);
-        documents
-    }
+    fn fill_lanes(&mut self, changes: &[Change<'_>], parsed: &mut [Option<ParsedDocument>], helpers: &Helpers) -> Result<()> {
+        let runs = cut_into_runs(changes, helpers.threads());
+        let mut lanes = std::mem::take(&mut self.lanes);
+        lanes.resize_with(lanes.len().max(runs.len()), Lane::default);
 
-    /// Returns the tantivy document of a record that is set aside.
-    pub(super) fn without_fields(&self, record: &Record<'_>) -> Vec<IndexDocument> {
-        let mut documents = self.schema.set_aside(record.meta.clone(), self.release);
-        self.schema.set_origin(&mut documents, record.origin);
-        documents
-    }
+        // A lane without a run still gets the deletes.
+        let mut rest = parsed;
+        let mut start = 0;
+        let work = lanes.iter_mut().zip(runs.into_iter().chain(std::iter::repeat(0))).map(|(lane, length)| {
+            let (mine, behind) = std::mem::take(&mut rest).split_at_mut(length);
+            rest = behind;
+            start += length;
+            (lane, start - length, mine)
+        });
 
-    fn add_document(&mut self, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Result<()> {
-        let heap_before = heap::of_thread();
-        let (id, bytes) = (record.meta.id, record.meta.source.len());
-        let is_set_aside = self.unindexable.remove(&record.meta.seq_no);
-        let documents = if is_set_aside { self.without_fields(record) } else { self.with_fields(record, parsed) };
-        let open = match &mut self.open {
-            Some(open) => open,
-            None => {
-                let begun = OpenSegment::begin(self.index.new_segment()).map_err(failed)?;
-                let plugin = super::vectors_plugin(&self.directory, &self.graph_threshold);
-                self.open.insert(begun.with_claim(self.share.claim()).with_vectors(VectorsWriter::new(&self.schema, plugin)))
+        let indexer = self.indexer();
+        let outcomes = helpers.map(work, |(lane, start, parsed): (&mut Lane, usize, &mut [Option<ParsedDocument>])| {
+            for (at, change) in changes.iter().enumerate() {
+                change.removed.into_iter().for_each(|id| lane.remove(id));
+                if let Some(document) = at.checked_sub(start).and_then(|in_run| parsed.get_mut(in_run))
+                    && let Some(record) = change.added.and_then(Record::of_operation)
+                {
+                    lane.add(&indexer, &record, document.take())?;
+                }
             }
-        };
-        open.add(id, documents).map_err(failed)?;
-        if record.meta.seq_no > self.replay_end {
-            open.claim.add_source(bytes);
-        }
-        // Some analyzers make far more of a text than its size suggests.
-        self.unseen += bytes.max(usize::try_from(heap::of_thread().wrapping_sub(heap_before)).unwrap_or(0));
-        if self.unseen >= BYTES_PER_LOOK {
-            self.unseen = 0;
-            if open.check_full() {
-                self.end_segment()?;
-            }
-        }
-        Ok(())
+            Ok(())
+        });
+        lanes.retain(|lane| !lane.is_empty());
+        self.lanes = lanes;
+        outcomes.into_iter().collect()
     }
 
-    fn remove_document(&mut self, id: &str) {
-        if let Some(open) = &mut self.open {
-            open.remove(id);
+    pub(super) fn indexer(&self) -> Indexer<'_> {
+        Indexer {
+            index: &self.index,
+            directory: &self.directory,
+            schema: &self.schema,
+            analysis: &self.analysis,
+            writers: &self.writers,
+            graph_threshold: &self.graph_threshold,
+            unindexable: &self.unindexable,
+            release: self.release,
+            replay_end: self.replay_end,
         }
-        self.removal.ids.insert(id.to_owned());
     }
 
-    /// Hands tantivy the pending deletes for earlier segments, and then the open segment.
-    pub(super) fn end_segment(&mut self) -> Result<()> {
-        let removal = std::mem::take(&mut self.removal);
-        let open = self.open.take();
-        if open.is_none() && removal.is_empty() {
-            return Ok(());
-        }
-        let schema = self.schema.clone();
-        if !removal.is_empty() {
-            let root = schema.nested().map(|nested| nested.root);
-            let query =
-                removal.into_query(schema.id(), root, schema.tantivy().get_field_name(schema.seq_no()), &self.views, &mut self.ages);
-            self.writer()?.delete_query(query).map_err(failed)?;
-        }
-        if let Some(open) = open {
-            self.ages.begin(open.id());
-            let writer = self.writer()?;
-            // An empty batch reserves an opstamp that no commit uses.
-            let stamp = writer.run(std::iter::empty()).map_err(failed)?;
-            writer.add_segment(open.finish(stamp).map_err(failed)?).map_err(failed)?;
-        }
-        Ok(())
+    /// Returns how many segments are open.
+    pub(crate) fn open_segments(&self) -> usize {
+        self.lanes.len()
     }
 
-    /// Returns the memory that the open segment takes.
+    /// Returns the memory that the open segments take.
     pub(crate) fn open_segment_bytes(&self) -> usize {
-        self.open.as_ref().map_or(0, OpenSegment::bytes)
+        self.lanes.iter().map(Lane::bytes).sum()
     }
 
     /// Whether documents may have nested objects.
@@ -183,14 +182,14 @@ impl Engine {
     /// Deletes the document with this sequence number, outside translog order, for a delta resync. `id` is needed only if documents may
     /// have nested objects. The resync must not have inserted a document with that id yet.
     pub(crate) fn remove_operation(&mut self, seq_no: SeqNo, id: Option<&str>) -> Result<()> {
-        self.begin()?;
-        if self.open.is_some() {
-            // Deletes by sequence number do not apply to the open segment, so finish it first.
-            self.end_segment()?;
+        if !self.lanes.is_empty() {
+            // Deletes by sequence number do not apply to an open segment.
+            self.commit_in_place()?;
         }
+        self.begin()?;
         self.removal.operations.insert(seq_no);
         if let (Some(_), Some(id)) = (self.schema.nested(), id) {
-            self.removal.roots.insert(id.to_owned());
+            self.removal.roots.push(id.into());
         }
         self.changed();
         Ok(())
@@ -199,14 +198,25 @@ impl Engine {
     /// Adds a document from another copy, outside translog order, for a delta resync. The index must hold no version of the document.
     pub(crate) fn insert_document(&mut self, record: &Record<'_>) -> Result<()> {
         self.begin()?;
-        self.add_document(record, None)?;
+        let mut lane = self.lanes.pop().unwrap_or_default();
+        lane.add(&self.indexer(), record, None)?;
+        let is_full = lane.has_written();
+        self.lanes.push(lane);
+        self.unindexable.remove(&record.meta.seq_no);
         self.changed();
-        Ok(())
+        if is_full { self.commit_in_place() } else { Ok(()) }
     }
 
-    /// Indexes a live document again, outside translog order.
+    /// Indexes a live document again, outside translog order. All applied operations must have been committed.
     pub(crate) fn replace_document(&mut self, record: &Record<'_>) -> Result<()> {
-        self.remove_document(record.meta.id);
+        self.lanes.iter_mut().for_each(|lane| lane.remove(record.meta.id));
+        self.removal.ids.push(record.meta.id.into());
         self.insert_document(record)
+    }
+
+    /// Commits changes from outside translog order, under the payload of the last commit.
+    fn commit_in_place(&mut self) -> Result<()> {
+        let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
+        self.commit(|_| payload)
     }
 }

@@ -32,8 +32,7 @@ impl DrainingSegments {
         now < *since + STEP_TIMEOUT
     }
 
-    /// Forgets the segments that are empty or being merged. tantivy offers its committed and its new segments in separate calls, so only
-    /// the time tells that one is gone.
+    /// Forgets the segments that have not lost a part for long, most of which are gone.
     pub(super) fn expire(&mut self, now: Instant) {
         self.0.retain(|_, (_, since)| now < *since + STEP_TIMEOUT * PARTS);
     }

@@ -2,22 +2,22 @@
 
 use super::draining::DrainingSegments;
 use super::merge_limits::MergeLimits;
-use crate::stats::MergeCounts;
-use parking_lot::Mutex;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
+use std::path::Path;
+use tandem_common::ShardId;
 use tandem_common::env::{clock, simulation};
+use tantivy::Index;
 use tantivy::index::{SegmentId, SegmentMeta};
-use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy};
+use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy as _};
 
 /// Segments of similar size are merged once there are this many, because a refresh reopens every segment.
 const SEGMENTS_PER_LEVEL: usize = 8;
 
 /// Segments with fewer documents all belong to the lowest level.
-pub(super) const LEVEL_FLOOR_DOCS: u32 = 10_000;
+const LEVEL_FLOOR_DOCS: u32 = 10_000;
 
 /// No merge of several segments has more live documents, because its time and its memory grow with them. As in Lucene, a segment with more
-/// than half as many is not merged with others.
+/// than half as many is not merged with others. The same goes for the limit in bytes.
 const MERGED_DOCS_MAX: u32 = 5_000_000;
 
 /// The live documents of the largest segments that are still merged with others.
@@ -39,57 +39,62 @@ const TINY_DOCS: u32 = 500;
 /// A merge with tiny segments must grow its largest segment by this factor.
 const TINY_MERGE_GROWTH_MIN: u64 = 2;
 
-/// A log merge policy that counts the merges it selects.
-#[derive(Debug)]
-pub(super) struct CountingMergePolicy {
+/// Chooses the merges of one index: those of a log merge policy, within its [`MergeLimits`].
+pub(super) struct MergePolicy {
     inner: LogMergePolicy,
-    started: Arc<MergeCounts>,
-    limits: MergeLimits,
-    draining: Mutex<DrainingSegments>,
+    pub(super) limits: MergeLimits,
+    draining: DrainingSegments,
 }
 
-impl CountingMergePolicy {
-    pub(super) fn new(started: Arc<MergeCounts>, limits: MergeLimits) -> Self {
+impl MergePolicy {
+    pub(super) fn new(shard: &ShardId, folder: &Path, index: &Index) -> Self {
         let mut inner = LogMergePolicy::default();
         inner.set_min_num_segments(SEGMENTS_PER_LEVEL);
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
-        inner.set_max_docs_before_merge(*TOP_LEVEL_DOCS.end() as usize);
         inner.set_del_docs_ratio_before_merge(DELETED_RATIO_MAX);
-        Self { inner, started, limits, draining: Mutex::default() }
+        Self { inner, limits: MergeLimits::new(shard, folder, index), draining: DrainingSegments::default() }
     }
 
-    /// Returns the merges that are due.
-    pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
+    /// Whether a segment is too large to be merged with others.
+    pub(super) fn is_full_size(&mut self, segment: &SegmentMeta) -> bool {
+        segment.num_docs() > *TOP_LEVEL_DOCS.end() || self.limits.live_bytes(segment) > self.limits.bytes_max / 2
+    }
+
+    /// Returns the merges that are due among `segments`, which are in no merge.
+    pub(super) fn due(&mut self, segments: &[SegmentMeta]) -> Vec<Vec<SegmentId>> {
         let segments: Vec<SegmentMeta> = segments.iter().filter(|segment| !self.limits.is_resting(segment)).cloned().collect();
-        let mut candidates = self.inner.compute_merge_candidates(&without_sparse_top_level(&segments));
+        let mergeable: Vec<SegmentMeta> = segments.iter().filter(|segment| !self.is_full_size(segment)).cloned().collect();
+        let mut candidates = self.inner.compute_merge_candidates(&without_sparse_top_level(&mergeable));
         for candidate in &mut candidates {
             postpone_tiny(candidate, &segments);
             leave_out_largest(candidate, &segments);
-            self.limits.fit(&mut candidate.0, &segments);
+            self.limits.fit_bytes(&mut candidate.0, &segments);
+            self.limits.fit_columns(&mut candidate.0, &segments);
         }
-        candidates.retain(|candidate| candidate.0.len() > 1);
-        // One merge makes the top level sparse again. A second would then no longer be due, and an idle shard would abandon it.
+        let mut merges: Vec<Vec<SegmentId>> = candidates.into_iter().map(|candidate| candidate.0).filter(|merge| merge.len() > 1).collect();
+
+        // One merge makes the top level sparse again, so only the smallest of its merges is due.
         let top_level: Vec<SegmentId> = segments.iter().filter(|segment| is_in_top_level(segment)).map(SegmentMeta::id).collect();
-        if let Some(smallest) = candidates.iter().rposition(|candidate| candidate.0.iter().any(|id| top_level.contains(id))) {
-            candidates.drain(..smallest);
+        if let Some(smallest) = merges.iter().rposition(|merge| merge.iter().any(|id| top_level.contains(id))) {
+            merges.drain(..smallest);
         }
+
         // A segment that is too large to be merged with others is rewritten alone.
-        let is_chosen = |segment: &SegmentMeta| candidates.iter().any(|candidate| candidate.0.contains(&segment.id()));
+        let is_chosen = |segment: &SegmentMeta| merges.iter().any(|merge| merge.contains(&segment.id()));
         let alone = segments.iter().filter(|segment| has_many_deletes(segment) && !is_chosen(segment));
-        let alone: Vec<MergeCandidate> = alone.map(|segment| MergeCandidate(vec![segment.id()])).collect();
-        candidates.extend(alone);
-        candidates
+        let alone: Vec<Vec<SegmentId>> = alone.map(|segment| vec![segment.id()]).collect();
+        merges.extend(alone);
+        merges
     }
 
-    /// Returns the merges that the caller must start now, and counts them. No merge of `segments` may be running.
-    pub(super) fn start(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        self.limits.note_failures(segments);
-        let candidates = self.due(segments);
-        for MergeCandidate(chosen) in &candidates {
-            self.started.add(live_docs(segments, chosen));
-            self.limits.note_started(chosen);
-        }
-        candidates
+    /// Returns the merges that should start now. That of a draining segment stays due, so an idle shard asks again. A simulation puts off
+    /// none.
+    pub(super) fn choose(&mut self, segments: &[SegmentMeta]) -> Vec<Vec<SegmentId>> {
+        let now = clock::now();
+        let mut settled = segments.to_vec();
+        settled.retain(|segment| simulation::is_active() || !(has_many_deletes(segment) && self.draining.observe(segment, now)));
+        self.draining.expire(now);
+        self.due(&settled)
     }
 }
 
@@ -148,60 +153,42 @@ pub(super) fn live_docs(segments: &[SegmentMeta], chosen: &[SegmentId]) -> u64 {
     segments.iter().filter(|segment| chosen.contains(&segment.id())).map(|segment| u64::from(segment.num_docs())).sum()
 }
 
-impl MergePolicy for CountingMergePolicy {
-    /// Returns no merges in a simulation, where a background merge would finish at a nondeterministic time. There, each commit runs the
-    /// merges of [`Self::start`] synchronously.
-    fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        if simulation::is_active() {
-            return Vec::new();
-        }
-        // A postponed merge stays due, so an idle shard keeps its writer and asks again.
-        let now = clock::now();
-        let mut draining = self.draining.lock();
-        let mut settled = segments.to_vec();
-        settled.retain(|segment| !(has_many_deletes(segment) && draining.observe(segment, now)));
-        draining.expire(now);
-        self.start(&settled)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tantivy::Index;
     use tantivy::schema::Schema;
 
-    fn policy() -> (Index, CountingMergePolicy) {
+    fn policy() -> (Index, MergePolicy) {
         let index = Index::create_in_ram(Schema::builder().build());
-        let limits = MergeLimits::new(&crate::tests::TestStore::new().open_shard().shard, &index);
-        (index, CountingMergePolicy::new(Arc::default(), limits))
+        let policy = MergePolicy::new(&crate::tests::TestStore::new().open_shard().shard, Path::new("/no/files"), &index);
+        (index, policy)
     }
 
     #[test]
     fn the_deletes_of_a_segment_that_is_too_large_for_a_level_are_reclaimed() {
-        let (index, policy) = policy();
+        let (index, mut policy) = policy();
         let with_deletes = |deleted| [index.new_segment_meta(SegmentId::generate_random(), 20_000_000).with_delete_meta(deleted, 1)];
         assert_eq!([5_000_000, 7_000_000].map(|deleted| policy.due(&with_deletes(deleted)).len()), [0, 1]);
     }
 
     #[test]
     fn segments_rest_only_when_the_same_merge_keeps_failing() {
-        let (index, policy) = policy();
+        let (index, mut policy) = policy();
         let segment = || index.new_segment_meta(SegmentId::generate_random(), 10);
         let mut segments: Vec<SegmentMeta> = std::iter::repeat_with(segment).take(SEGMENTS_PER_LEVEL).collect();
-        for _ in 0..10 {
-            // All documents of one segment were deleted during the merge.
-            segments[0] = segment();
-            assert_eq!(policy.start(&segments).len(), 1);
-        }
-        assert_eq!([(); 4].map(|()| policy.start(&segments).len()), [1, 1, 0, 0]);
+        let mut fail = || {
+            let merges = policy.choose(&segments);
+            merges.iter().for_each(|merge| policy.limits.note_failure(merge, &tandem_common::Error::internal("it failed")));
+            merges.len()
+        };
+        assert_eq!([(); 5].map(|()| fail()), [1, 1, 1, 0, 0]);
         segments.extend(std::iter::repeat_with(segment).take(SEGMENTS_PER_LEVEL));
-        assert_eq!(policy.start(&segments)[0].0.len(), SEGMENTS_PER_LEVEL);
+        assert_eq!(policy.choose(&segments)[0].len(), SEGMENTS_PER_LEVEL);
     }
 
     #[test]
     fn a_full_top_level_starts_only_one_merge() {
-        let (index, policy) = policy();
+        let (index, mut policy) = policy();
         let sizes = [400_000, 1_000_000].into_iter().cycle().take(SEGMENTS_IN_TOP_LEVEL);
         let segments: Vec<SegmentMeta> = sizes.map(|documents| index.new_segment_meta(SegmentId::generate_random(), documents)).collect();
         assert_eq!((policy.due(&segments[1..]).len(), policy.due(&segments).len()), (0, 1));
@@ -209,12 +196,12 @@ mod tests {
 
     /// Adds segments of one size, and merges what is due after each. Returns the segments, and how many documents were rewritten.
     fn load(count: u32, documents: u32, check: impl Fn(&[SegmentMeta])) -> (Vec<SegmentMeta>, u64) {
-        let (index, policy) = policy();
+        let (index, mut policy) = policy();
         let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
         let (mut segments, mut rewritten) = (Vec::new(), 0);
         for _ in 0..count {
             segments.push(segment(documents));
-            while let Some(MergeCandidate(chosen)) = policy.due(&segments).pop() {
+            while let Some(chosen) = policy.due(&segments).pop() {
                 let documents = live_docs(&segments, &chosen);
                 rewritten += documents;
                 segments.retain(|segment| !chosen.contains(&segment.id()));
@@ -233,9 +220,9 @@ mod tests {
 
     #[test]
     fn tiny_segments_wait_for_a_level_of_their_own_and_leave_larger_ones_alone() {
-        let (index, policy) = policy();
+        let (index, mut policy) = policy();
         let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
-        let merged = |segments: &[SegmentMeta]| policy.due(segments).iter().map(|merge| live_docs(segments, &merge.0)).sum::<u64>();
+        let mut merged = |segments: &[SegmentMeta]| policy.due(segments).iter().map(|merge| live_docs(segments, merge)).sum::<u64>();
         let mut segments = Vec::from([15_000, 3_000, 900, 200, 50].map(segment));
         for _ in 0..SEGMENTS_PER_LEVEL {
             assert_eq!(merged(&segments), 0);

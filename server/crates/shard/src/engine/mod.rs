@@ -1,7 +1,7 @@
 //! The index of a shard. It consumes the translog, and is the only state that searches see.
 //!
-//! - *What it is*: tantivy behind a small, blocking interface.
-//! - *Types to know*: [`Engine`], [`CommitPayload`], [`VersionMap`], [`OpenSegment`], [`Removal`] and [`Writers`].
+//! - *What it is*: segments in tantivy's format behind a small, blocking interface. Tandem writes, commits and merges them itself.
+//! - *Types to know*: [`Engine`], [`Lane`], [`Removal`], [`Segments`], [`CommitPayload`], [`VersionMap`] and [`Writers`].
 //! - **Invariants**: operations are applied in translog order, and only up to the global checkpoint. A commit records its last operation.
 //!   The schema only grows. No call is made from a network thread.
 //! - *How it fails*: any tantivy error fails the shard, except a full disk or a record that cannot be indexed. These roll the index
@@ -12,62 +12,48 @@ mod apply;
 mod commit;
 mod draining;
 mod force_merge;
+mod lane;
 mod merge;
 mod merge_limits;
+mod merge_threads;
+mod merging;
 mod open_segment;
 mod removal;
 mod segment_memory;
-mod trial;
-
-fn vectors_plugin(directory: &NrtDirectory, graph_threshold: &Arc<AtomicUsize>) -> VectorsPlugin {
-    let directory = directory.clone();
-    VectorsPlugin::new(move || directory.can_write(), graph_threshold)
-}
-
+mod segments;
 #[cfg(test)]
 mod tests;
+mod trial;
 mod version_map;
 mod writers;
 
-pub(crate) use apply::{Record, find_superseded};
+pub(crate) use apply::Record;
 pub(crate) use commit::CommitPayload;
-pub(crate) use force_merge::ForceMerge;
-pub(crate) use merge_limits::{FAILURES_MAX, is_disk_error};
+pub(crate) use merging::MergeFailure;
 pub(crate) use version_map::{Version, VersionMap};
-pub(crate) use writers::Writers;
+pub(crate) use writers::{Helpers, Writers};
 
+use super::settings::ShardSettings;
 use super::stats::MergeCounts;
 use super::store::codec::Codec;
 use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
 use super::store::known_schema;
-use merge::CountingMergePolicy;
-use merge_limits::MergeLimits;
-use open_segment::OpenSegment;
-use removal::{Ages, Removal};
+use lane::Lane;
+use removal::Removal;
+use segments::Segments;
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_analysis::AnalyzerRegistry;
-use tandem_common::env::simulation;
-use tandem_common::{Error, Result, SeqNo, ShardId, log};
+use tandem_common::{Error, Result, SeqNo, ShardId};
 use tandem_index::columns::SegmentViews;
-use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::ShardSchema;
 use tandem_index::searcher::{STORED_BLOCKS_CACHED, ShardSearcher};
 use tandem_index::vectors::{self, VectorsPlugin};
 use tandem_mapping::Mapping;
-use tantivy::indexer::IndexWriterOptions;
-use tantivy::merge_policy::NoMergePolicy;
-use tantivy::{Index, IndexReader, IndexWriter, ReloadPolicy};
+use tantivy::{Index, IndexReader, ReloadPolicy};
 use tokio::sync::watch;
-use writers::Share;
-
-/// The minimum memory budget of tantivy's writer, which indexes no documents here: see [`OpenSegment`].
-const WRITER_BYTES: usize = 15_000_000;
-
-/// How often in a row a searcher is opened again because a merge has ended.
-const RELOADS_MAX: usize = 16;
 
 /// The version of this program.
 pub(crate) const RELEASE: &str = env!("CARGO_PKG_VERSION");
@@ -80,22 +66,17 @@ pub(crate) struct Engine {
     reader: IndexReader,
     schema: Arc<ShardSchema>,
     analysis: Arc<AnalyzerRegistry>,
-    writer: Option<IndexWriter<IndexDocument>>,
-    share: Share,
-    /// The documents applied since the last commit. `removal` holds the pending deletes for earlier segments.
-    open: Option<OpenSegment>,
+    writers: Writers,
+    segments: Arc<Segments>,
+    /// The documents applied since the last commit. `removal` holds the pending deletes for the committed segments.
+    lanes: Vec<Lane>,
     removal: Removal,
     /// The records that [`Engine::screen`] has found, until they are applied.
     unindexable: HashSet<SeqNo>,
     /// The release in whose name documents are set aside.
     pub(crate) release: &'static str,
-    /// Which segments are older than which removals.
-    ages: Ages,
-    /// The document bytes added since the open segment's memory usage was last checked.
-    unseen: usize,
     /// The last operation that the translog had when the store was opened. No backlog counts the sources up to it.
     pub(crate) replay_end: SeqNo,
-    merge_limits: MergeLimits,
     graph_threshold: Arc<AtomicUsize>,
     /// Without a codec, that of the last commit stays.
     codec: Option<Codec>,
@@ -112,8 +93,6 @@ pub(crate) struct Engine {
     commits: watch::Receiver<()>,
     /// Whether the current commit differs from the durable one.
     unflushed: bool,
-    /// Whether the writer was kept for a merge since the last refresh.
-    merging: bool,
     /// See [`Engine::begin`].
     halfway: bool,
 }
@@ -133,9 +112,10 @@ impl Engine {
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
         Index::create(directory.clone(), schema.tantivy().clone(), Codec::Lz4.index_settings()).map_err(failed)?;
-        set_in_meta(&directory, "payload", payload.to_text()?.into())?;
+        directory.set_in_meta([("payload", payload.to_text()?.into())])?;
         directory.flush()?;
-        let (directory, schema) = Self::extend(directory, schema.mapping(), analysis)?;
+        let directory = directory.next_epoch()?;
+        let schema = Self::extend(&directory, schema.mapping(), analysis)?;
         Self::open_at(directory, shard, schema, analysis, payload)
     }
 
@@ -150,7 +130,8 @@ impl Engine {
         let meta = directory.meta().ok_or_else(|| Error::Corrupt { reason: format!("[{}/meta.json] is missing", root.display()) })?;
         directory.load_checksums()?;
         let payload = CommitPayload::of_meta(&meta)?;
-        let (directory, schema) = Self::extend(directory, mapping, analysis)?;
+        let directory = directory.next_epoch()?;
+        let schema = Self::extend(&directory, mapping, analysis)?;
         let engine = Self::open_at(directory.clone(), shard, schema, analysis, &payload);
         Ok((directory.damage().unless_found(engine)?, payload))
     }
@@ -164,23 +145,21 @@ impl Engine {
     ) -> Result<Engine> {
         let graph_threshold = Arc::new(AtomicUsize::new(usize::MAX));
         let (index, reader) = open_index(&directory, &schema, analysis, &graph_threshold)?;
+        let writers = Writers::new(usize::MAX);
         Ok(Engine {
             shard: shard.clone(),
             commits: directory.commits(),
-            merge_limits: MergeLimits::new(shard, &index),
+            segments: Segments::open(shard, &directory, &index, &graph_threshold, &writers)?,
             directory,
             index,
             reader,
             schema,
             analysis: analysis.clone(),
-            writer: None,
-            share: Share::default(),
-            open: None,
+            writers,
+            lanes: Vec::new(),
             removal: Removal::default(),
             unindexable: HashSet::new(),
             release: RELEASE,
-            ages: Ages::default(),
-            unseen: 0,
             replay_end: SeqNo::NONE,
             graph_threshold,
             codec: None,
@@ -190,25 +169,23 @@ impl Engine {
             uncommitted: false,
             unrefreshed: false,
             unflushed: false,
-            merging: false,
             halfway: false,
         })
     }
 
-    /// Adds the fields of `mapping` that the current commit's schema lacks. Returns a new directory handle and the schema.
-    fn extend(directory: NrtDirectory, mapping: &Arc<Mapping>, analysis: &AnalyzerRegistry) -> Result<(NrtDirectory, Arc<ShardSchema>)> {
+    /// Adds the fields of `mapping` that the current commit's schema lacks, and returns the schema.
+    fn extend(directory: &NrtDirectory, mapping: &Arc<Mapping>, analysis: &AnalyzerRegistry) -> Result<Arc<ShardSchema>> {
         let present = directory.schema()?;
-        let directory = directory.next_epoch()?;
         let mut schema = ShardSchema::derive_with(mapping.clone(), Some(&present), analysis);
         if schema.tantivy().num_fields() > present.num_fields() {
-            set_in_meta(&directory, "schema", serde_json::to_value(schema.tantivy()).map_err(failed)?)?;
+            directory.set_in_meta([("schema", serde_json::to_value(schema.tantivy()).map_err(failed)?)])?;
             // The schema of the commit is the one that shards share.
             schema = ShardSchema::derive_with(mapping.clone(), Some(&directory.schema()?), analysis);
         }
-        Ok((directory, Arc::new(schema)))
+        Ok(Arc::new(schema))
     }
 
-    /// Updates the schema to `mapping`. Reopens the index if there are new fields.
+    /// Updates the schema to `mapping`. Reopens the index if there are new fields. Running merges go on: their sources lack those fields.
     pub(crate) fn ensure_schema(&mut self, mapping: &Arc<Mapping>, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
         if mapping.version == self.schema.mapping().version && Arc::ptr_eq(mapping, self.schema.mapping()) {
             return Ok(());
@@ -224,19 +201,32 @@ impl Engine {
             return Ok(());
         }
         self.commit(payload)?;
-        self.writer = None;
-        (self.directory, self.schema) = Self::extend(self.directory.clone(), mapping, &self.analysis)?;
+        self.schema = Self::extend(&self.directory, mapping, &self.analysis)?;
         self.reopen_index()?;
         self.unflushed = true;
         Ok(())
     }
 
     fn reopen_index(&mut self) -> Result<()> {
+        // No merge may delete a file between the reading of the commit and the opening of its segments.
+        let mut state = self.segments.state.lock();
         (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
-        self.merge_limits = MergeLimits::new(&self.shard, &self.index);
         if let Some(codec) = self.codec {
-            self.set_codec(codec);
+            *self.index.settings_mut() = codec.index_settings();
         }
+        state.index = self.index.clone();
+        state.has_vectors |= vectors::has_vectors(&self.schema);
+        Ok(())
+    }
+
+    /// Abandons all merges, deletes the files that are in no commit, and goes on from the current one.
+    fn begin_epoch(&mut self) -> Result<()> {
+        self.segments.close();
+        self.directory = self.directory.next_epoch()?;
+        self.reopen_index()?;
+        let bytes_max = self.segments.state.lock().policy.limits.bytes_max;
+        self.segments = Segments::open(&self.shard, &self.directory, &self.index, &self.graph_threshold, &self.writers)?;
+        self.segments.state.lock().policy.limits.bytes_max = bytes_max;
         Ok(())
     }
 
@@ -245,33 +235,21 @@ impl Engine {
         Arc::ptr_eq(mapping, self.schema.mapping())
     }
 
-    fn merge_policy(&self) -> CountingMergePolicy {
-        CountingMergePolicy::new(self.merges(), self.merge_limits.clone())
+    /// Makes the work and the segments of this index count against the limits of its node.
+    pub(crate) fn limit_by(&mut self, writers: &Writers) {
+        self.writers = writers.clone();
+        self.segments.state.lock().writers = writers.clone();
+    }
+
+    /// Reserves up to `wanted` further threads for [`Self::apply`].
+    pub(crate) fn helpers(&self, wanted: usize) -> Helpers {
+        self.writers.helpers(wanted)
     }
 
     /// Lowers the number of values that a merged column may have.
     #[cfg(test)]
     pub(crate) fn limit_values(&mut self, values_max: u64) {
-        self.merge_limits.values_max = values_max;
-    }
-
-    fn writer(&mut self) -> Result<&mut IndexWriter<IndexDocument>> {
-        if self.writer.is_none() {
-            let options =
-                IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).memory_budget_per_thread(WRITER_BYTES).build();
-            let writer: IndexWriter<IndexDocument> = self.index.writer_with_options(options).map_err(failed)?;
-            self.share.is_brief = !self.share.try_keep();
-            if self.share.is_brief {
-                writer.set_merge_policy(Box::new(NoMergePolicy));
-            } else {
-                writer.set_merge_policy(Box::new(self.merge_policy()));
-            }
-            // A new writer's first opstamp equals that of the last commit. A delete with this opstamp counts as already applied to segments
-            // whose deletes that commit wrote, so a merge that starts before the next commit would lose it. Consume the opstamp here.
-            writer.run(std::iter::empty()).map_err(failed)?;
-            self.writer = Some(writer);
-        }
-        self.writer.as_mut().ok_or_else(|| Error::internal("no index writer"))
+        self.segments.state.lock().policy.limits.values_max = values_max;
     }
 
     /// Flushes the index with `payload`, which ties it to another translog. Running merges are abandoned: one can take minutes.
@@ -280,11 +258,10 @@ impl Engine {
         self.operation_id_max = payload.operation_id_max;
         self.unflushed = true;
         self.commit(|_| payload.clone())?;
-        self.writer = None;
-        self.directory = self.directory.next_epoch()?;
-        self.reopen_index()?;
+        self.begin_epoch()?;
+        let searcher = self.reopen_searcher()?;
         self.flush(payload)?;
-        self.reopen_searcher()
+        Ok(searcher)
     }
 
     /// Starts a change that must run to completion. Fails if an earlier change did not: the in-memory state then matches no point in the
@@ -332,69 +309,33 @@ impl Engine {
     }
 
     fn commit(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
-        self.begin()?;
-        if !self.uncommitted {
-            self.halfway = false;
-            return Ok(());
-        }
-        let text = self.complete(payload(self.applied)).to_text()?;
-        self.end_segment()?;
-        let mut prepared = self.writer()?.prepare_commit().map_err(failed)?;
-        prepared.set_payload(&text);
-        prepared.commit().map_err(failed)?;
-        self.uncommitted = false;
-        self.halfway = false;
-        if self.ages.are_many() {
-            self.ages.retain(&self.index.searchable_segment_ids().map_err(failed)?);
-        }
-        self.merge_limits.prune().map_err(failed)?;
-        if simulation::is_active() {
-            return self.merge_at_once(u32::MAX);
-        }
-        self.share.has_postponed = self.share.is_brief;
-        if self.share.is_brief { self.merge_at_once(merge::LEVEL_FLOOR_DOCS) } else { Ok(()) }
+        self.commit_with(&self.helpers(self.lanes.len().saturating_sub(1)), payload)
     }
 
-    /// Runs the merges that are due among the segments of fewer than `docs_max` documents, and waits for them.
-    fn merge_at_once(&mut self, docs_max: u32) -> Result<()> {
-        let mut segments = self.index.searchable_segment_metas().map_err(failed)?;
-        segments.retain(|segment| segment.max_doc() < docs_max);
-        // tantivy's segment order is not deterministic.
-        segments.sort_by_key(|segment| (segment.max_doc(), segment.id()));
-        for candidate in self.merge_policy().start(&segments) {
-            match self.writer()?.merge(&candidate.0).wait() {
-                Ok(_) => {}
-                Err(error) if is_disk_error(&error) || self.directory.has_disk_trouble() => return Err(failed(error)),
-                // The segments are intact. Failing the copy would repeat the merge after every opening.
-                Err(error) => log::warn!(shard = %self.shard, %error, "a merge failed"),
-            }
+    fn commit_with(&mut self, helpers: &Helpers, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
+        self.begin()?;
+        if self.uncommitted {
+            let payload = self.complete(payload(self.applied));
+            let written = helpers.map(std::mem::take(&mut self.lanes), Lane::finish).into_iter().collect::<Result<Vec<_>>>()?;
+            let removal = std::mem::take(&mut self.removal);
+            self.segments.commit(written.into_iter().flatten().collect(), &payload, |segments| self.find_removed(removal, segments))?;
+            self.uncommitted = false;
         }
+        self.halfway = false;
         Ok(())
     }
 
     /// Commits, not durably, and opens a searcher on everything applied.
     pub(crate) fn refresh(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<ShardSearcher> {
-        self.unflushed |= self.has_merged();
         self.commit(payload)?;
         self.reopen_searcher()
     }
 
     fn reopen_searcher(&mut self) -> Result<ShardSearcher> {
-        let mut searcher = self.reload_searcher()?;
-        // A merge that has ended meanwhile may have deleted a vector file before the searcher held it, and sources need that file.
-        for _ in 0..RELOADS_MAX {
-            if !self.schema.mapping().compact_vectors() || !self.has_merged() {
-                break;
-            }
-            self.unflushed = true;
-            searcher = self.reload_searcher()?;
-        }
-        Ok(searcher)
-    }
-
-    fn reload_searcher(&mut self) -> Result<ShardSearcher> {
+        // No merge may delete a file before the searcher holds it.
+        let _no_merge_ends = self.segments.state.lock();
+        self.unflushed |= self.has_merged();
         self.commits.mark_unchanged();
-        self.merging = false;
         self.reader.reload().map_err(failed)?;
         self.unrefreshed = false;
         Ok(self.searcher())
@@ -415,10 +356,9 @@ impl Engine {
         if !self.unflushed && same {
             return Ok(false);
         }
-        if !same && self.writer.is_none() && !self.uncommitted {
-            set_in_meta(&self.directory, "payload", payload.to_text()?.into())?;
+        if !same && !self.uncommitted {
+            self.directory.set_in_meta([("payload", payload.to_text()?.into())])?;
         } else if !same {
-            self.uncommitted = true;
             self.commit(|_| payload)?;
         }
         self.directory.flush()?;
@@ -437,7 +377,7 @@ impl Engine {
         Ok(segments_of(durable.meta())?.iter().map(SegmentEntry::stem).collect())
     }
 
-    /// Whether tantivy has hit a full disk since the last call.
+    /// Whether indexing has hit a full disk since the last call.
     pub(crate) fn ran_out_of_space(&self) -> bool {
         self.directory.ran_out_of_space()
     }
@@ -447,16 +387,14 @@ impl Engine {
         Ok(CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?.checkpoint)
     }
 
-    /// Rolls back to the last commit and drops the writer, which is unusable after an error. The translog still has the operations.
+    /// Rolls back to the last commit, after an error. The translog still has the operations.
     pub(crate) fn rewind(&mut self) -> Result<()> {
-        self.writer = None;
-        self.open = None;
+        self.lanes.clear();
         self.removal = Removal::default();
-        // Clear the old writer's disk-full flag: that error has been reported.
+        // That error has been reported.
         self.directory.ran_out_of_space();
         let committed = self.committed()?;
-        self.directory = self.directory.next_epoch()?;
-        self.reopen_index()?;
+        self.begin_epoch()?;
         self.applied = committed;
         self.halfway = false;
         self.uncommitted = false;
@@ -470,63 +408,50 @@ impl Engine {
         self.directory.lease()
     }
 
-    /// Releases the writer with its threads and buffers, which aborts merges. All applied operations must have been refreshed.
-    pub(crate) fn release_writer(&mut self) {
-        if !self.uncommitted {
-            self.writer = None;
-            self.share.give_back();
-        }
+    /// Starts the merges that are due although nothing was committed. Returns whether any is under way or put off.
+    pub(crate) fn resume_merges(&self) -> Result<bool> {
+        self.segments.start_merges()?;
+        Ok(self.segments.has_merges_left())
     }
 
-    /// Releases the writer unless a merge is due. A running merge still counts as due: its segments stay in the commit until it ends.
-    pub(crate) fn release_idle_writer(&mut self) -> Result<()> {
-        if self.writer.is_some() {
-            let segments = self.index.searchable_segment_metas().map_err(failed)?;
-            self.merging = !self.merge_policy().due(&segments).is_empty();
-            if !self.merging {
-                self.release_writer();
-            }
-        }
-        Ok(())
+    /// Whether a merge is under way, or has ended since the last refresh.
+    pub(crate) fn is_merging(&self) -> bool {
+        !self.segments.state.lock().merges.is_empty() || self.has_merged()
     }
 
-    pub(crate) fn has_writer(&self) -> bool {
-        self.writer.is_some()
-    }
-
-    /// Whether [`Self::release_idle_writer`] might release the writer.
-    pub(crate) fn may_release_writer(&self) -> bool {
-        self.has_writer() && !self.uncommitted && !self.merging
-    }
-
-    /// Drops the writer and closes the directory. The folder may be deleted afterwards.
+    /// Abandons all merges and closes the directory. The folder may be deleted afterwards.
     pub(crate) fn close(&mut self) {
-        self.writer = None;
-        self.share.give_back();
+        self.segments.close();
         self.directory.close();
     }
 
-    /// Sets the number of vectors from which a new segment gets a graph.
-    pub(crate) fn set_graph_threshold(&self, vectors: usize) {
-        self.graph_threshold.store(vectors, Ordering::Relaxed);
-    }
-
-    /// Sets the codec of new segments. Merges take it with the next writer.
-    pub(crate) fn set_codec(&mut self, codec: Codec) {
-        self.codec = Some(codec);
-        *self.index.settings_mut() = codec.index_settings();
+    /// Takes the settings for the segments and merges that begin from now on.
+    pub(crate) fn configure(&mut self, settings: &ShardSettings, codec: Codec) {
+        self.graph_threshold.store(settings.graph_threshold, Ordering::Relaxed);
+        let mut state = self.segments.state.lock();
+        state.policy.limits.bytes_max = settings.merged_segment_bytes_max;
+        if self.codec.replace(codec) != Some(codec) {
+            *self.index.settings_mut() = codec.index_settings();
+            state.index = self.index.clone();
+        }
     }
 
     /// Returns the statistics of merges.
     pub(crate) fn merges(&self) -> Arc<MergeCounts> {
         self.directory.merges()
     }
+}
 
-    /// Records a finished merge, which changes the current commit but not its documents.
-    pub(crate) fn note_merged(&mut self) {
-        self.unflushed = true;
-        self.unrefreshed = true;
+impl Drop for Engine {
+    /// A merge must not go on in a folder that may be opened again.
+    fn drop(&mut self) {
+        self.segments.close();
     }
+}
+
+fn vectors_plugin(directory: &NrtDirectory, graph_threshold: &Arc<AtomicUsize>) -> VectorsPlugin {
+    let directory = directory.clone();
+    VectorsPlugin::new(move || directory.can_write(), graph_threshold)
 }
 
 fn open_index(
@@ -538,7 +463,7 @@ fn open_index(
     directory.set_schema(schema.tantivy());
     // Only an index with vectors names the plugin, so that earlier releases can still open the others.
     if vectors::has_vectors(schema) {
-        set_in_meta(directory, "persisted_custom_extensions", vectors::EXTENSIONS.to_vec().into())?;
+        directory.set_in_meta([("persisted_custom_extensions", vectors::EXTENSIONS.to_vec().into())])?;
     }
     let mut index = known_schema::open(directory, schema.tantivy()).map_err(failed)?;
     if !index.load_metas().map_err(failed)?.persisted_custom_extensions.is_empty() {
@@ -554,13 +479,4 @@ fn open_index(
         .try_into()
         .map_err(failed)?;
     Ok((index, reader))
-}
-
-fn set_in_meta(directory: &NrtDirectory, key: &str, value: serde_json::Value) -> Result<()> {
-    let mut meta: serde_json::Value = serde_json::from_slice(&directory.meta().unwrap_or_default()).map_err(failed)?;
-    match meta.as_object_mut() {
-        Some(fields) => fields.insert(key.to_owned(), value),
-        None => return Err(Error::Corrupt { reason: "meta.json is no object".into() }),
-    };
-    directory.replace_meta(&serde_json::to_vec_pretty(&meta).map_err(failed)?)
 }

@@ -34,9 +34,11 @@ impl Engine {
         let mut pending = vec![records];
         std::iter::from_fn(move || {
             while let Some(part) = pending.pop() {
-                let Err(error) = self.try_segment(part, &|record| self.with_fields(record, None)) else { continue };
+                let Err(error) = self.try_segment(part, &|record| self.indexer().with_fields(record, None)) else { continue };
                 match part {
-                    [record] if self.try_segment(part, &|record| self.without_fields(record)).is_ok() => return Some((record, error)),
+                    [record] if self.try_segment(part, &|record| self.indexer().without_fields(record)).is_ok() => {
+                        return Some((record, error));
+                    }
                     [] | [_] => {}
                     _ => pending.extend([&part[part.len() / 2..], &part[..part.len() / 2]]),
                 }
@@ -58,7 +60,7 @@ impl Engine {
             let without_graphs = VectorsPlugin::new(|| true, &Arc::new(AtomicUsize::new(usize::MAX)));
             let mut open = OpenSegment::begin(index.new_segment())?.with_vectors(VectorsWriter::new(&self.schema, without_graphs));
             records.iter().try_for_each(|record| open.add(record.meta.id, documents(record)))?;
-            open.finish(0).map(drop)
+            open.write().map(drop)
         };
         if records.is_empty() { Ok(()) } else { blocking::here(|| write().map_err(failed)) }
     }

@@ -1,21 +1,39 @@
-//! Bounds the index writers of a node, each of which has three threads.
+//! Bounds the threads and the memory with which the indices of a node are written.
 //!
-//! Work on an index needs a *turn*, and a writer holds its turn for as long as it lives. Some writers are *kept* between two pieces of
-//! work, and merge in the background. Any other is *brief*: it ends with its piece of work, and merges only small segments, at once. There
-//! are more turns than kept writers, so a long merge never makes a refresh wait.
+//! Work on an index needs a *turn*. While processors are free, it may add *helpers*, which each fill a segment of their own. Merges have
+//! [their own threads](super::merge_threads).
 
+use super::merge_threads::MergeThreads;
 use super::segment_memory::{Claim, SegmentMemory};
-use super::{CommitPayload, Engine, failed};
-use std::sync::Arc;
-use tandem_common::{Error, Result, SeqNo, blocking};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+use tandem_common::env::simulation;
+use tandem_common::{Error, Result, blocking, log};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+/// A node has one turn, or one helper, for this much of its index buffer. Writing a segment takes about as much.
+const BUFFER_BYTES_PER_THREAD: usize = 16 << 20;
+
+/// The turns of the smallest node. A turn may also wait for the disk.
+const TURNS_MIN: usize = 7;
+
+/// The stack of a helper, the same as that of the thread that it helps.
+const STACK_BYTES: usize = 16 << 20;
+
 /// The limits that the indices of a node share. Cheap to clone.
-#[derive(Clone, Debug)]
-pub(crate) struct Writers {
+#[derive(Clone)]
+pub(crate) struct Writers(Arc<Shared>);
+
+struct Shared {
     turns: Arc<Semaphore>,
-    kept: Arc<Semaphore>,
+    turns_max: usize,
+    /// A helper is granted while turns and helpers together are fewer.
+    threads_max: usize,
+    helpers: AtomicUsize,
+    /// Started when the first helper is needed. `None` if that has failed.
+    pool: OnceLock<Option<rayon::ThreadPool>>,
     memory: SegmentMemory,
+    merge_threads: Arc<MergeThreads>,
 }
 
 /// The right to work on an index.
@@ -23,144 +41,127 @@ pub(crate) struct Turn {
     _permit: OwnedSemaphorePermit,
 }
 
-/// The right to keep a writer.
-pub(crate) struct Keeping {
-    _permit: OwnedSemaphorePermit,
-}
-
-/// What one index holds of its node's limits.
-#[derive(Default)]
-pub(super) struct Share {
-    /// `None` for an index that no limit applies to.
-    writers: Option<Writers>,
-    memory: Option<SegmentMemory>,
-    /// The turn of a kept writer, between two pieces of work.
-    turn: Option<Turn>,
-    keeping: Option<Keeping>,
-    /// Whether the last writer that was created is brief.
-    pub(super) is_brief: bool,
-    /// Whether a brief writer or a delta resync may have left a merge of large segments undone.
-    pub(super) has_postponed: bool,
+/// Threads that help the current one, until this is dropped.
+pub(crate) struct Helpers {
+    writers: Writers,
+    count: usize,
 }
 
 impl Writers {
     /// Creates the limits of a node whose index buffer has this size.
     pub(crate) fn new(buffer_bytes: usize) -> Self {
-        let (turns, kept) = (blocking::index_threads(), blocking::processors() + 2);
-        Self { turns: Arc::new(Semaphore::new(turns)), kept: Arc::new(Semaphore::new(kept)), memory: SegmentMemory::new(buffer_bytes) }
+        Self::with_processors(buffer_bytes, blocking::processors())
+    }
+
+    pub(crate) fn with_processors(buffer_bytes: usize, processors: usize) -> Self {
+        let affordable = buffer_bytes / BUFFER_BYTES_PER_THREAD;
+        let turns_max = affordable.max(TURNS_MIN).min(blocking::index_threads());
+        Self(Arc::new(Shared {
+            turns: Arc::new(Semaphore::new(turns_max)),
+            turns_max,
+            threads_max: processors.min(affordable),
+            helpers: AtomicUsize::new(0),
+            pool: OnceLock::new(),
+            memory: SegmentMemory::new(buffer_bytes),
+            merge_threads: Arc::new(MergeThreads::new(buffer_bytes)),
+        }))
     }
 
     pub(crate) async fn turn(&self) -> Result<Turn> {
-        Ok(Turn { _permit: acquire(&self.turns).await? })
+        let permit = Arc::clone(&self.0.turns).acquire_owned().await;
+        Ok(Turn { _permit: permit.map_err(|_| Error::internal("the node has no index writers any more"))? })
     }
 
-    pub(crate) async fn keeping(&self) -> Result<Keeping> {
-        Ok(Keeping { _permit: acquire(&self.kept).await? })
-    }
-
-    /// Whether no further writer can be kept.
-    pub(crate) fn are_all_kept(&self) -> bool {
-        self.kept.available_permits() == 0
-    }
-}
-
-async fn acquire(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
-    Arc::clone(permits).acquire_owned().await.map_err(|_| Error::internal("the node has no index writers any more"))
-}
-
-impl Share {
-    /// Returns whether a writer may be kept, and reserves that if it can.
-    pub(super) fn try_keep(&mut self) -> bool {
-        let Some(writers) = &self.writers else { return true };
-        if self.keeping.is_none() {
-            self.keeping = Arc::clone(&writers.kept).try_acquire_owned().ok().map(|permit| Keeping { _permit: permit });
-        }
-        self.keeping.is_some()
+    /// Reserves up to `wanted` helpers, without waiting.
+    pub(crate) fn helpers(&self, wanted: usize) -> Helpers {
+        let shared = &self.0;
+        let working = (shared.turns_max - shared.turns.available_permits()).max(1);
+        let granted = |helpers: usize| wanted.min(shared.threads_max.saturating_sub(working + helpers));
+        let before = shared.helpers.update(Ordering::AcqRel, Ordering::Acquire, |helpers| helpers + granted(helpers));
+        Helpers { writers: self.clone(), count: granted(before) }
     }
 
     /// Returns the claim of a new open segment.
     pub(super) fn claim(&self) -> Claim {
-        self.memory.as_ref().map_or_else(Claim::default, SegmentMemory::claim)
+        self.0.memory.claim()
     }
 
-    pub(super) fn give_back(&mut self) {
-        (self.turn, self.keeping) = (None, None);
+    pub(super) fn merge_threads(&self) -> Arc<MergeThreads> {
+        Arc::clone(&self.0.merge_threads)
+    }
+
+    fn pool(&self) -> Option<&rayon::ThreadPool> {
+        let start = || {
+            let builder = rayon::ThreadPoolBuilder::new().num_threads(self.0.threads_max - 1).stack_size(STACK_BYTES);
+            let pool = builder.thread_name(|_| "index-helper".to_owned()).build();
+            pool.inspect_err(|error| log::warn!(%error, "no threads can be started for indexing, so each shard uses one")).ok()
+        };
+        self.0.pool.get_or_init(start).as_ref()
     }
 }
 
-impl Engine {
-    /// Makes the writers and segments that this index creates from now on count against `writers`.
-    pub(crate) fn limit_by(&mut self, writers: &Writers) {
-        self.share.writers = Some(writers.clone());
-        self.limit_segments_by(writers);
+impl Helpers {
+    /// Returns the number of threads, including the current one.
+    pub(crate) fn threads(&self) -> usize {
+        self.count + 1
     }
 
-    /// As [`Self::limit_by`], for the memory of open segments only.
-    pub(crate) fn limit_segments_by(&mut self, writers: &Writers) {
-        self.share.memory = Some(writers.memory.clone());
-    }
+    /// Runs `work` for each item, and returns the results in order. A simulation runs them one after the other. A panic is passed on.
+    pub(super) fn map<I: Send, T: Send>(&self, items: impl IntoIterator<Item = I>, work: impl Fn(I) -> T + Sync) -> Vec<T> {
+        let pool = (self.count > 0 && !simulation::is_active()).then(|| self.writers.pool()).flatten();
+        let Some(pool) = pool else { return items.into_iter().map(work).collect() };
 
-    /// Reserves a kept writer for a force merge.
-    pub(crate) fn reserve_writer(&mut self, keeping: Keeping) {
-        self.share.keeping.get_or_insert(keeping);
-    }
-
-    /// Ends a reservation that no writer uses.
-    pub(crate) fn end_reservation(&mut self) {
-        if self.writer.is_none() {
-            self.share.give_back();
-        }
-    }
-
-    /// Returns the turn of a kept writer, for the next piece of work.
-    pub(crate) fn take_turn(&mut self) -> Option<Turn> {
-        self.share.turn.take()
-    }
-
-    /// Ends a piece of work. The turn stays with the writer, if there is one.
-    pub(crate) fn leave_turn(&mut self, turn: Turn) {
-        self.share.turn = self.writer.is_some().then_some(turn);
-    }
-
-    /// Drops a brief writer, after a commit of what it was given. If that fails, the index takes no further change until it is rewound.
-    pub(crate) fn end_brief_writer(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
-        if self.writer.is_none() || !self.share.is_brief {
-            return Ok(());
-        }
-        let committed = self.commit(payload);
-        self.writer = None;
-        committed
-    }
-
-    /// Has tantivy consider its merges again if one is still due since the last look. It reports no failed merge, and starts merges only
-    /// after a commit. Without this empty one, a merge that has failed would count as running, and hold the writer until the next write.
-    pub(crate) fn retry_merges(&mut self) -> Result<()> {
-        if !self.merging || self.writer.is_none() || self.uncommitted || self.has_merged() {
-            return Ok(());
-        }
-        let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
-        self.uncommitted = true;
-        self.commit(|_| payload)
-    }
-
-    /// Has [`Self::resume_merges`] look for merges that are due, even if no write comes.
-    pub(crate) fn postpone_merges(&mut self) {
-        self.share.has_postponed = true;
-    }
-
-    /// Starts the merges that were left undone, if a writer can be kept now. Returns whether some are still waiting.
-    pub(crate) fn resume_merges(&mut self) -> Result<bool> {
-        if !self.share.has_postponed || self.writer.is_some() {
-            return Ok(self.share.has_postponed);
-        }
-        let segments = self.index.searchable_segment_metas().map_err(failed)?;
-        let policy = self.merge_policy();
-        self.share.has_postponed = !policy.due(&segments).is_empty() && !self.share.try_keep();
-        if !self.share.has_postponed {
-            for candidate in policy.start(&segments) {
-                drop(self.writer()?.merge(&candidate.0));
+        let mut slots: Vec<(Option<I>, Option<T>)> = items.into_iter().map(|item| (Some(item), None)).collect();
+        let waiting = parking_lot::Mutex::new(slots.iter_mut());
+        let take_next = || waiting.lock().next();
+        let work_off = || {
+            while let Some((item, result)) = take_next() {
+                *result = item.take().map(&work);
             }
-        }
-        Ok(self.share.has_postponed)
+        };
+        pool.in_place_scope(|scope| {
+            (0..self.count).for_each(|_| scope.spawn(|_| work_off()));
+            work_off();
+        });
+        slots.into_iter().filter_map(|(_, result)| result).collect()
+    }
+}
+
+impl Drop for Helpers {
+    fn drop(&mut self) {
+        self.writers.0.helpers.fetch_sub(self.count, Ordering::AcqRel);
+    }
+}
+
+impl std::fmt::Debug for Writers {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Writers({} turns)", self.0.turns_max)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn helpers_take_only_the_processors_that_no_other_index_uses() {
+        let writers = Writers::with_processors(1 << 30, 8);
+        let _turns = [writers.turn().await.unwrap(), writers.turn().await.unwrap()];
+        let first = writers.helpers(4);
+        assert_eq!([first.threads(), writers.helpers(9).threads()], [5, 3]);
+        drop(first);
+        assert_eq!(writers.helpers(9).threads(), 7);
+    }
+
+    #[test]
+    fn a_small_buffer_bounds_the_helpers_of_many_processors() {
+        assert_eq!([10, 200].map(|megabytes| Writers::with_processors(megabytes << 20, 64).helpers(99).threads()), [1, 12]);
+    }
+
+    #[test]
+    fn helpers_work_at_the_same_time() {
+        let all_here = std::sync::Barrier::new(4);
+        let doubled = Writers::with_processors(1 << 30, 4).helpers(3).map(0..8, |number| (all_here.wait(), 2 * number).1);
+        assert_eq!(doubled, [0, 2, 4, 6, 8, 10, 12, 14]);
     }
 }

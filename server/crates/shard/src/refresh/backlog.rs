@@ -10,12 +10,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
-use tandem_common::{Error, Result, SeqNo, ShardId, units};
+use tandem_common::{Error, Result, SeqNo, ShardId, blocking, units};
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
 
-/// The backlog limit of one shard, regardless of the node's limit.
+/// The backlog limit of one shard, regardless of the node's limit. Each indexing thread makes a segment of its part of the backlog, so the
+/// limit grows beyond this many processors.
 const SHARD_BYTES_MAX: usize = 256 << 20;
+const PROCESSORS_PER_LIMIT: usize = 8;
 
 /// A backlog of this size takes about 100 ms to refresh.
 const REFRESH_THRESHOLD_BYTES: usize = 8 << 20;
@@ -176,7 +178,7 @@ impl Backlog {
 
     /// Returns this shard's backlog limit.
     fn bytes_max(&self) -> usize {
-        SHARD_BYTES_MAX.min(self.buffer.shared.bytes_max)
+        (SHARD_BYTES_MAX * blocking::processors().div_ceil(PROCESSORS_PER_LIMIT)).min(self.buffer.shared.bytes_max)
     }
 
     /// Adds a sequenced batch that ends at `last`.

@@ -1,14 +1,13 @@
-//! Releases the resources of a shard without writes: its index writer, its memory and, once no longer needed, its translog.
+//! Releases the resources of a shard without writes: its memory and, once no longer needed, its translog.
 
 use crate::Inner;
-use crate::engine::Engine;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Result, SeqNo};
 
-/// How often an idle shard checks whether a merge still needs a writer, or a retention lease its translog.
+/// How often an idle shard checks whether a merge can start, or a retention lease still needs its translog.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Inner {
@@ -17,11 +16,6 @@ impl Inner {
         if self.log.oldest_closed_at().is_some() {
             self.wake_index();
         }
-    }
-
-    /// Releases the index writer unless a merge needs it.
-    pub(crate) fn release_writer(&self, engine: &mut Engine) -> Result<()> {
-        if self.work.merging.load(Ordering::Acquire) == 0 { engine.release_idle_writer() } else { Ok(()) }
     }
 
     /// Releases everything that an idle shard does not need. Returns the time to try again, or `None` if nothing is left to release.
@@ -36,10 +30,8 @@ impl Inner {
         self.with_engine(|inner, engine| {
             let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
             let recheck = now + RECHECK_INTERVAL;
-            engine.retry_merges()?;
-            let is_merge_waiting = engine.resume_merges()?;
-            inner.release_writer(engine)?;
-            let writer = (is_merge_waiting || engine.has_writer()).then_some(recheck);
+            // A merge that has ended just now still needs its flush.
+            let merges = (engine.resume_merges()? || engine.has_merged()).then_some(recheck);
             inner.trim_log(SeqNo(inner.durable.load(Ordering::Acquire)))?;
             inner.log.shrink_tail(0);
             let log = inner.log.oldest_closed_at().map(|closed| recheck.max(closed + gc_deletes));
@@ -48,7 +40,7 @@ impl Inner {
             sequencer.versions.expire(now, gc_deletes);
             sequencer.shrink();
             let memory = sequencer.versions.expires_at(gc_deletes).max(sequencer.operation_ids.expires_at());
-            Ok([writer, log, memory].into_iter().flatten().min())
+            Ok([merges, log, memory].into_iter().flatten().min())
         })
         .await
     }

@@ -1,10 +1,11 @@
 //! The indexing loop: applies operations up to the global checkpoint, and refreshes.
 //!
-//! It runs only while there is something to do. An idle shard has no loop and no index writer.
+//! It runs only while there is something to do. An idle shard has no loop.
 
 use super::read_barrier::PROMOTED_WAIT;
 use super::schedule::{Situation, Step, next_step};
-use crate::engine::{CommitPayload, Engine, Record, find_superseded};
+use crate::engine::{CommitPayload, Engine, Helpers, Record};
+use crate::operation::LoggedOperation;
 use crate::retry_pause::RetryPause;
 use crate::store::flush::FLUSH_WAIT;
 use crate::{IndexShard, Inner};
@@ -16,8 +17,15 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, SeqNo, log, planted};
 use tokio::sync::OwnedMutexGuard;
 
-/// Operations are applied in batches of about this size, so that a refresh or a flush does not wait long for the engine lock.
+/// Each thread applies operations in batches of about this size, so that a refresh or a flush does not wait long for the engine lock.
 pub(super) const APPLY_STEP_BYTES: usize = 1 << 20;
+
+/// With this much waiting to be applied, one thread does not keep up, and further ones open segments of their own. Those are smaller than
+/// one would have been, and cost more merging.
+const LAG_BYTES: usize = 8 << 20;
+
+/// A segment that is open anyway gets a thread for this many bytes.
+const RUN_BYTES_MIN: usize = 128 << 10;
 
 /// The longest a deferred refresh waits for those of other shards, since a search may have arrived meanwhile.
 const TURN_WAIT: Duration = Duration::from_millis(500);
@@ -45,7 +53,7 @@ impl Inner {
     fn apply_batches(&self, engine: &mut Engine, target: SeqNo, bytes_max: usize) -> Result<()> {
         let mut bytes = 0;
         while engine.applied() < target && bytes < bytes_max {
-            let operations = self.log.read(engine.applied().next(), target, APPLY_STEP_BYTES)?;
+            let (operations, helpers) = self.next_batch(engine, target)?;
             let Some(last) = operations.last().map(|operation| operation.seq_no) else { break };
             // Take the parsed documents before loading the mapping, so that it is never older than the one they were parsed with.
             let (mut prepared, were_held) = {
@@ -56,18 +64,18 @@ impl Inner {
             if self.screens() {
                 engine.screen(&operations.iter().filter_map(|operation| Record::of_operation(operation)).collect::<Vec<_>>());
             }
-            for (operation, is_superseded) in operations.iter().zip(find_superseded(&operations)) {
+            let parsed_of = |operation: &Arc<LoggedOperation>| {
                 while prepared.front().is_some_and(|first| first.seq_no < operation.seq_no) {
                     prepared.pop_front();
                 }
-                let mine = prepared.pop_front_if(|first| first.seq_no == operation.seq_no);
-                if is_superseded {
-                    engine.apply_superseded(operation)?;
-                } else {
-                    engine.apply(operation, mine.and_then(|mine| mine.document))?;
-                }
-                bytes += operation.bytes();
-            }
+                prepared.pop_front_if(|first| first.seq_no == operation.seq_no).and_then(|mine| mine.document)
+            };
+            let parsed = operations.iter().map(parsed_of).collect();
+            let version = engine.mapping_version();
+            engine.apply(&operations, parsed, &helpers, |checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage()))?;
+            drop(helpers);
+            bytes += bytes_of(&operations);
+
             let is_refresh_needed = self.note_applied(last, engine.open_segment_bytes());
             // Held operations bypassed backpressure and may be released in any number, so refresh between batches to free memory.
             if were_held && is_refresh_needed {
@@ -75,6 +83,24 @@ impl Inner {
             }
         }
         Ok(())
+    }
+
+    /// Reads the next operations up to `target`, and reserves the threads for them.
+    fn next_batch(&self, engine: &Engine, target: SeqNo) -> Result<(Vec<Arc<LoggedOperation>>, Helpers)> {
+        let mut operations = self.log.read(engine.applied().next(), target, APPLY_STEP_BYTES)?;
+        let Some(last) = operations.last().map(|operation| operation.seq_no) else { return Ok((operations, engine.helpers(0))) };
+
+        // The later operations are taken to be as large as these.
+        let waiting_count = usize::try_from(target.0 - engine.applied().0).unwrap_or(usize::MAX);
+        let waiting_bytes = (bytes_of(&operations) / operations.len()).saturating_mul(waiting_count);
+        let for_open_segments = engine.open_segments().min(waiting_bytes / RUN_BYTES_MIN);
+        let for_lag = if waiting_bytes >= LAG_BYTES { waiting_bytes / APPLY_STEP_BYTES } else { 0 };
+        let helpers = engine.helpers(for_open_segments.max(for_lag).saturating_sub(1));
+
+        if helpers.threads() > 1 {
+            operations.extend(self.log.read(last.next(), target, (helpers.threads() - 1) * APPLY_STEP_BYTES)?);
+        }
+        Ok((operations, helpers))
     }
 
     /// Updates the backlog, and returns whether it needs a refresh now.
@@ -135,36 +161,19 @@ impl Inner {
         work: impl FnOnce(&Inner, &mut Engine) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let mut engine: OwnedMutexGuard<Engine> = self.engine.clone().lock_owned().await;
-        let turn = match engine.take_turn() {
-            Some(turn) => turn,
-            None => self.buffer.writers().turn().await?,
-        };
-        engine.set_graph_threshold(self.settings.load().graph_threshold);
-        engine.set_codec(self.codec());
+        let turn = self.buffer.writers().turn().await?;
         let owned = self.clone();
         blocking::run_in(Lane::Express, move || {
-            let worked = work(&owned, &mut engine);
-            let released = owned.release_surplus_writer(&mut engine);
-            let outcome = worked.and_then(|value| released.map(|()| value)).map_err(|error| owned.rewind_if_full(&mut engine, error));
-            engine.leave_turn(turn);
-            if owned.work.merging.load(Ordering::Acquire) == 0 {
-                engine.end_reservation();
-            }
-            // Only the indexing loop releases a kept writer.
-            if engine.has_writer() && !owned.work.index_running.load(Ordering::Acquire) {
+            engine.configure(&owned.settings.load(), owned.codec());
+            let outcome = work(&owned, &mut engine).map_err(|error| owned.rewind_if_full(&mut engine, error));
+            drop(turn);
+            // Only the indexing loop refreshes and flushes after a merge.
+            if !owned.work.index_running.load(Ordering::Acquire) && engine.is_merging() {
                 owned.wake_index();
             }
             outcome
         })
         .await
-    }
-
-    /// Releases a brief writer. Also releases a kept one that does not merge, if another shard could not keep its own otherwise.
-    fn release_surplus_writer(&self, engine: &mut Engine) -> Result<()> {
-        let version = engine.mapping_version();
-        let payload = |checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage());
-        self.setting_aside(engine, |engine| engine.end_brief_writer(payload))?;
-        if engine.may_release_writer() && self.buffer.writers().are_all_kept() { self.release_writer(engine) } else { Ok(()) }
     }
 
     /// Rolls the index back to its last commit if a full disk has caused `error`. Returns the error to report.
@@ -199,7 +208,7 @@ impl Inner {
                 inner.refresh(engine)
             })
             .await;
-        // The loop may be sleeping until this refresh was due. Wake it so that it can release the writer.
+        // The loop may be sleeping until this refresh was due. Wake it so that it plans the flush.
         self.work.index_wake.notify_one();
         outcome.inspect_err(|error| self.judge(error))
     }
@@ -228,10 +237,10 @@ impl Inner {
         let settings = self.settings.load();
         // Copied, not borrowed: a borrow held while waiting for another lock can block against a waiting sender.
         let progress = self.progress.borrow().clone();
-        let (applied, unrefreshed, has_writer) = match self.engine.try_lock() {
-            Ok(engine) => (engine.applied(), engine.has_unrefreshed() || !engine.knows(&self.mapping.load()), engine.may_release_writer()),
+        let (applied, unrefreshed) = match self.engine.try_lock() {
+            Ok(engine) => (engine.applied(), engine.has_unrefreshed() || !engine.knows(&self.mapping.load())),
             // Another task holds the engine. Report it as unrefreshed, so that the loop checks again.
-            Err(_) => (progress.refreshed, true, false),
+            Err(_) => (progress.refreshed, true),
         };
         let durable = SeqNo(self.durable.load(Ordering::Acquire));
         let (needs_refresh_now, exceeds_refresh_threshold, small, few, holds) = {
@@ -258,7 +267,6 @@ impl Inner {
             exceeds_refresh_threshold,
             small: small && may_wait,
             few_unapplied: few && may_wait && !holds,
-            has_writer,
             flush_due: applied > durable
                 && !self.work.flushing.load(Ordering::Acquire)
                 && self.log.bytes_above(durable).saturating_sub(held_bytes) > settings.flush_threshold_bytes,
@@ -269,6 +277,10 @@ impl Inner {
             times,
         }
     }
+}
+
+fn bytes_of(operations: &[Arc<LoggedOperation>]) -> usize {
+    operations.iter().map(|operation| operation.bytes()).sum()
 }
 
 async fn run_index(inner: Arc<Inner>) {
@@ -293,7 +305,6 @@ async fn run_index(inner: Arc<Inner>) {
                 let _turn = clock::timeout(TURN_WAIT, inner.buffer.deferred_refresh_turn()).await;
                 inner.refresh_up_to(inner.global()).await
             }
-            Step::ReleaseWriter => inner.with_engine(Inner::release_writer).await,
             Step::Flush => {
                 inner.begin_flush();
                 Ok(())
@@ -311,7 +322,13 @@ async fn run_index(inner: Arc<Inner>) {
             }
             Step::Retire => match inner.retire().await {
                 Ok(Some(at)) => {
-                    clock::timeout(at.saturating_duration_since(clock::now()), inner.work.index_wake.notified()).await;
+                    let woken = async {
+                        tokio::select! {
+                            () = inner.work.index_wake.notified() => {}
+                            Ok(()) = commits.changed() => {}
+                        }
+                    };
+                    clock::timeout(at.saturating_duration_since(clock::now()), woken).await;
                     Ok(())
                 }
                 Ok(None) => {

@@ -21,11 +21,6 @@ const SEARCH_IDLE_PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Refreshing may take a tenth of the time, for all shards of a node together.
 const REFRESH_COST_FACTOR: u32 = 10;
 
-/// An unused writer is released this long after a refresh. It holds three threads, and creating a new one takes a millisecond.
-const WRITER_IDLE_AFTER: Duration = Duration::from_millis(20);
-/// The same delay for a shard that is being searched, whose next refresh may come soon.
-const SEARCHED_WRITER_IDLE_AFTER: Duration = Duration::from_millis(250);
-
 /// After this long without a write the index is flushed.
 const IDLE_AFTER: Duration = Duration::from_secs(30);
 
@@ -39,7 +34,6 @@ pub(super) enum Step {
     RefreshDeferred,
     Flush,
     WaitUntil(Instant),
-    ReleaseWriter,
     Retire,
     Stop,
 }
@@ -58,10 +52,8 @@ pub(super) struct Situation {
     pub(super) small: bool,
     /// The unapplied operations are too few to wake the indexing thread for.
     pub(super) few_unapplied: bool,
-    /// There is a writer, and no merge is known to need it.
-    pub(super) has_writer: bool,
     pub(super) flush_due: bool,
-    /// A force merge is running. Releasing the writer would abort it.
+    /// A force merge is running.
     pub(super) merging: bool,
     pub(super) interval: RefreshInterval,
     /// The shard is not search-idle.
@@ -81,7 +73,6 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         exceeds_refresh_threshold,
         small,
         few_unapplied,
-        has_writer,
         flush_due,
         merging,
         interval,
@@ -123,10 +114,6 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
     if behind && !deferred && !batched {
         return Step::Apply;
     }
-    if has_writer && !unrefreshed && !batched && !merging {
-        let at = times.refreshed + if searched { SEARCHED_WRITER_IDLE_AFTER } else { WRITER_IDLE_AFTER };
-        return if at <= now { Step::ReleaseWriter } else { Step::WaitUntil(at) };
-    }
     let retire_at = if merging { now } else { times.written } + IDLE_AFTER;
     match refresh_at {
         Some(at) => Step::WaitUntil(at),
@@ -150,7 +137,6 @@ mod tests {
             exceeds_refresh_threshold: false,
             small: false,
             few_unapplied: false,
-            has_writer: false,
             flush_due: false,
             merging: false,
             interval: RefreshInterval::Adaptive,
@@ -240,24 +226,13 @@ mod tests {
 
     #[test]
     fn single_writes_wait_for_more_until_the_refresh_is_due() {
-        let few = Situation { behind: true, few_unapplied: true, searched: true, has_writer: true, ..situation() };
+        let few = Situation { behind: true, few_unapplied: true, searched: true, ..situation() };
         let start = few.times.refreshed;
         assert_eq!(next_step(few, start), Step::WaitUntil(start + millis(20)));
         assert_eq!(next_step(few, start + millis(20)), Step::ApplyAndRefresh);
         assert_eq!(next_step(Situation { needs_refresh_now: true, ..few }, start), Step::ApplyAndRefresh);
         for urgent in [Situation { few_unapplied: false, ..few }, Situation { interval: RefreshInterval::Never, ..few }] {
             assert_eq!(next_step(urgent, start), Step::Apply);
-        }
-    }
-
-    #[test]
-    fn a_writer_without_work_is_released_soon_after_the_refresh() {
-        let done = Situation { has_writer: true, ..situation() };
-        let due = done.times.refreshed + WRITER_IDLE_AFTER;
-        assert_eq!(next_step(done, done.times.refreshed), Step::WaitUntil(due));
-        assert_eq!(next_step(done, due), Step::ReleaseWriter);
-        for busy in [Situation { merging: true, ..done }, Situation { unrefreshed: true, ..done }, Situation { behind: true, ..done }] {
-            assert_ne!(next_step(busy, due), Step::ReleaseWriter);
         }
     }
 }

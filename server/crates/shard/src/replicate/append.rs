@@ -110,6 +110,9 @@ impl IndexShard {
         let inner = &self.inner;
         let started = clock::now();
         let count = operations.len() as u64;
+        // The wait is short, so that a leader does not take a follower that is slowed for one that has stalled.
+        let limit = deadline.min(started + super::replica::SLOWED_WAIT_MAX);
+        inner.merges.admit_write(|| operations.iter().map(LoggedOperation::bytes).sum(), limit).await;
         if let Some((seq_no, op_term)) = inner.queue_replicated(operations)? {
             let reached = |progress: &Progress| progress.confirmed >= seq_no;
             inner.wait_for_operation(deadline, "the replicated operations", (seq_no, op_term), reached).await?;

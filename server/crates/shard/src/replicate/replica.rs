@@ -16,9 +16,9 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, planted};
 
-/// The longest delay per request when the replica's index lags far behind the global checkpoint. The request is never rejected for lag: a
-/// delay throttles the primary, whereas a rejection would fail the copy.
-const SLOWED_WAIT_MAX: Duration = Duration::from_millis(500);
+/// The longest delay per request when the replica's index lags far behind the global checkpoint, or its merges are behind. The request is
+/// never rejected for lag: a delay throttles the primary, whereas a rejection would fail the copy.
+pub(super) const SLOWED_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The checkpoints that a replica reports to its primary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,9 +79,10 @@ impl Inner {
 
     /// Waits briefly for the index if it has a large backlog of committed operations. Does not wait for uncommitted operations, because
     /// committing them may require the response to this request.
-    async fn wait_for_indexing(&self, deadline: Instant) {
+    async fn wait_for_indexing(&self, operations: &[LoggedOperation], deadline: Instant) {
         let follows = |progress: &Progress| progress.refreshed >= progress.global || !self.sequencer.lock().backlog.slowed();
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
+        self.merges.admit_write(|| operations.iter().map(LoggedOperation::bytes).sum(), limit).await;
         let mut progress = self.progress.subscribe();
         loop {
             let present = progress.borrow_and_update().clone();
@@ -268,7 +269,7 @@ impl IndexShard {
         // Reject a stale or unmatched primary before any waiting.
         inner.check_matched(&inner.sequencer.lock(), primary_term)?;
         inner.wait_for_mapping(&operations, deadline).await?;
-        inner.wait_for_indexing(deadline).await;
+        inner.wait_for_indexing(&operations, deadline).await;
         let last = inner.sequence_as_replica(primary_term, previous, operations)?;
         inner.work.times.lock().written = started;
         // Advance now, so that operations that are already committed do not wait for the next sync.

@@ -1,6 +1,7 @@
 //! Merges that fail, are abandoned, or would overflow a column.
 
 use super::*;
+use tandem_common::env::disk::condition::DiskCondition;
 
 /// Returns a shard with one segment that tantivy cannot merge: its column `n` has a fraction, and the schema says integers.
 async fn unmergeable(store: &TestStore) -> Arc<IndexShard> {
@@ -34,30 +35,48 @@ async fn a_force_merge_that_fails_leaves_the_shard_working() {
 }
 
 #[tokio::test]
-async fn the_failing_merge_of_a_brief_writer_stops_neither_the_shard_nor_other_merges() {
+async fn a_merge_that_keeps_failing_stops_neither_the_shard_nor_other_merges() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = unmergeable(&store).await;
-    let (writers, mut all_kept) = (shard.inner.buffer.writers(), Vec::new());
-    while !writers.are_all_kept() {
-        all_kept.push(writers.keeping().await.unwrap());
+    let is_merging = || async { shard.inner.engine.lock().await.resume_merges().unwrap() };
+    let settle = || tandem_common::poll_until(Duration::from_millis(10), Duration::from_secs(60), is_merging, |is_merging| !*is_merging);
+    add_segments(&shard, 7, "{}").await;
+    assert!(!settle().await);
+    assert_eq!((shard.failure(), shard.stats().docs, shard.stats().segments), (None, 8, 8));
+
+    for id in 7..15 {
+        add_segment(&shard, &id.to_string(), "{}").await;
     }
-    add_segments(&shard, 30, "{}").await;
-    let stats = shard.stats();
-    assert!(stats.docs == 31 && stats.segments < 20, "{} segments", stats.segments);
+    assert!(!settle().await);
+    shard.refresh().await.unwrap();
+    assert_eq!((shard.stats().docs, shard.stats().segments), (16, 9));
 }
 
 #[tokio::test]
-async fn a_background_merge_that_fails_does_not_hold_its_writer() {
+async fn a_force_merge_without_room_fails_before_it_writes_and_blocks_nothing() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
-    let shard = unmergeable(&store).await;
-    add_segments(&shard, 7, "{}").await;
-    let holds_writer = || async {
-        shard.inner.retire().await.unwrap();
-        shard.inner.engine.lock().await.has_writer()
-    };
-    assert!(!tandem_common::poll_until(Duration::from_millis(10), Duration::from_secs(60), holds_writer, |holds| !*holds).await);
-    let stats = shard.stats();
-    assert_eq!((shard.failure(), stats.docs, stats.segments), (None, 8, 8));
+    let shard = store.with_type_of_n("long").await;
+    add_segments(&shard, 2, "{}").await;
+    DiskCondition::Full.apply_to(&shard.inner.path);
+    let refused = shard.force_merge(1).await.unwrap_err();
+    DiskCondition::Healthy.apply_to(&shard.inner.path);
+    assert!(matches!(&refused, Error::DiskFull { reason } if reason.contains("the merge needs")), "{refused}");
+
+    add_segments(&shard, 3, "{}").await;
+    shard.force_merge(1).await.unwrap();
+    assert_eq!((shard.failure(), shard.stats().docs, shard.stats().segments), (None, 3, 1));
+}
+
+#[tokio::test]
+async fn a_write_waits_while_merges_are_behind() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.primary().await;
+    shard.inner.merges.limit_writes(Some(1));
+    shard.all(vec![index("first", "text")]).await;
+    let mut second = std::pin::pin!(shard.all(vec![index("second", "text")]));
+    assert!(clock::timeout(Duration::from_millis(100), &mut second).await.is_none());
+    shard.inner.merges.limit_writes(None);
+    second.await;
 }
 
 #[tokio::test]
@@ -93,28 +112,14 @@ async fn a_force_merge_that_closing_abandons_is_no_failure_of_the_shard() {
 }
 
 #[tokio::test]
-async fn a_force_merge_that_a_new_field_abandons_begins_again() {
+async fn a_force_merge_goes_on_when_a_field_is_added() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
-    force_merge_around(&shard, add_segment(&shard, "new", r#"{"added":1}"#)).await.unwrap();
+    force_merge_around(&shard, add_segment(&shard, "new", r#"{"added":"a text"}"#)).await.unwrap();
     let stats = shard.stats();
-    assert_eq!((shard.failure(), stats.docs, stats.segments, stats.merged_docs), (None, 3, 2, 4));
-}
-
-#[tokio::test]
-async fn a_force_merge_that_begins_again_takes_the_old_documents_that_another_merge_has_moved() {
-    let store = TestStore::new().with("index.refresh_interval", "-1");
-    let shard = store.with_type_of_n("long").await;
-    // The first segment is too large for the merge in the background, which the ninth starts.
-    for id in 0..45 {
-        shard.write_dynamic(&format!("old-{id}"), "{}").await;
-        if id >= 39 {
-            shard.refresh().await.unwrap();
-        }
-    }
-    force_merge_around(&shard, add_segment(&shard, "new", r#"{"added":1}"#)).await.unwrap();
-    let stats = shard.stats();
-    assert_eq!((stats.docs, stats.segments), (48, 1));
+    assert_eq!((shard.failure(), stats.docs, stats.segments, stats.merged_docs), (None, 3, 2, 2));
+    shard.force_merge(1).await.unwrap();
+    assert_eq!((shard.stats().docs, shard.stats().segments), (3, 1));
 }
 
 #[tokio::test]
@@ -130,10 +135,11 @@ async fn a_force_merge_leaves_the_segments_that_are_written_meanwhile() {
 async fn a_force_merge_whose_segment_an_update_has_emptied_does_not_chase_that_document() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
-    add_segment(&shard, "old", "{}").await;
+    shard.all(["a", "b", "c"].map(|id| index(id, "old")).into()).await;
+    shard.refresh().await.unwrap();
     force_merge_around(&shard, add_segment(&shard, "0", "{}")).await.unwrap();
     let stats = shard.stats();
-    assert_eq!((stats.docs, stats.segments, stats.merged_docs), (3, 2, 3 + 2));
+    assert_eq!((stats.docs, stats.deleted_docs, stats.segments, stats.merged_docs), (5, 1, 2, 5));
 }
 
 #[tokio::test]

@@ -15,6 +15,7 @@ mod lookups;
 mod merges;
 mod model;
 mod nested;
+mod parallel;
 mod race;
 mod retries;
 mod rig;
@@ -24,7 +25,6 @@ mod streams;
 mod truncation;
 mod words;
 mod write;
-mod writers;
 
 use super::*;
 use bytes::Bytes;

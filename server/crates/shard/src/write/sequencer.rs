@@ -292,9 +292,15 @@ impl Inner {
         }
     }
 
-    /// Throttles a write for a limited time while the indexing backlog is large. If it is still too large, `sequence` rejects the write.
-    async fn slow_down(&self, deadline: Instant) {
-        let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
+    /// Throttles a write for a limited time while merges are behind, or the indexing backlog is large. If that is still too large,
+    /// `sequence` rejects the write.
+    async fn slow_down(&self, operations: &[ParsedOperation], deadline: Instant) {
+        let now = clock::now();
+        let limit = deadline.min(now + SLOWED_WAIT_MAX);
+        // The write needs the rest of its time to be committed.
+        let for_merges = now + limit.saturating_duration_since(now) / 2;
+        self.merges.admit_write(|| operations.iter().map(ParsedOperation::bytes).sum(), for_merges).await;
+
         let mut progress = self.progress.subscribe();
         loop {
             // Register before checking, so that no notification is missed.
@@ -511,7 +517,7 @@ impl IndexShard {
             return Err(Error::IllegalState { reason: format!("document [{id}] needs fields that the mapping does not have yet") });
         }
         let started = clock::now();
-        inner.slow_down(deadline).await;
+        inner.slow_down(&operations, deadline).await;
         let mut operations = operations;
         let mut attempt = 0;
         let batch = loop {

@@ -54,6 +54,8 @@ settings! {
     MAX_TOKEN_COUNT: usize = "index.analyze.max_token_count", "10000", int(1);
     /// How long the version of a deleted document is kept.
     GC_DELETES: Option<Duration> = "index.gc_deletes", "60s", Time;
+    /// Merges in the background make no larger segment. A force merge ignores the limit.
+    MAX_MERGED_SEGMENT: i64 = "index.merge.policy.max_merged_segment", "5gb", Bytes;
     /// Hides the index from wildcard expressions.
     INDEX_HIDDEN: bool = "index.hidden", "false", Bool;
     /// Copies that must be active before a write starts: a number, or all.

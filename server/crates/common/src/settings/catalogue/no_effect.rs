@@ -114,7 +114,7 @@ not_obeyed! {
         IndexFinal: "index.derived_source.enabled", "false", Bool;
         IndexDynamic: "index.derived_source.translog.enabled", "false", Bool;
     }
-    "Merges cannot be tuned." {
+    "Merges cannot be tuned, but for index.merge.policy.max_merged_segment." {
         ClusterDynamic: "cluster.auto_force_merge.enabled", "false", Bool;
         ClusterDynamic: "cluster.default.index.max_merge_at_once", "30", int(2);
         IndexDynamic: "index.auto_force_merge.enabled", "true", Bool;

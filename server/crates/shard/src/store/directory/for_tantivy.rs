@@ -1,6 +1,6 @@
 //! What tantivy calls on an [`NrtDirectory`].
 
-use super::{Inner, NrtDirectory, merge_thread};
+use super::{Inner, MergeIo, NrtDirectory};
 use crate::store::block_checksums::{BlockHasher, StoreVerifier};
 use crate::store::commit_point::CommitPoint;
 use crate::store::files::META;
@@ -24,16 +24,19 @@ struct NrtFile {
     name: PathBuf,
     hasher: BlockHasher,
     directory: NrtDirectory,
+    merge: Option<Arc<MergeIo>>,
+    /// Counted only in a merge.
+    unsynced_bytes: usize,
 }
 
 impl Write for NrtFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         planted!(LibraryPanics, self.file.path(), panic!("a planted panic"));
-        // An abandoned merge could otherwise spend minutes on one file.
-        if merge_thread::is_current() {
-            self.directory.check_epoch(&self.directory.inner.state.lock())?;
-        }
-        self.file.write_all(bytes).map_err(|error| self.directory.inner.note_space(error))?;
+        let written = match &self.merge {
+            Some(merge) => merge.write(&mut self.file, &mut self.unsynced_bytes, bytes),
+            None => self.file.write_all(bytes),
+        };
+        written.map_err(|error| self.directory.inner.note_space(error))?;
         self.hasher.update(bytes);
         Ok(bytes.len())
     }
@@ -80,9 +83,9 @@ impl Directory for NrtDirectory {
         })?;
         let bytes = if contents.is_empty() { OwnedBytes::empty() } else { OwnedBytes::new(contents) };
         let checksums = self.inner.state.lock().checksums.get(path).cloned();
-        // A merge gives what it reads new checksums, so it does not rely on an earlier verification.
-        let checksums = checksums.map(|checksums| if merge_thread::is_current() { Arc::new(checksums.unverified()) } else { checksums });
-        if checksums.is_none() && merge_thread::is_current() {
+        let is_merge = MergeIo::current().is_some();
+        let checksums = checksums.map(|checksums| if is_merge { Arc::new(checksums.unverified()) } else { checksums });
+        if checksums.is_none() && is_merge {
             let whole = self.root().join(path);
             let damaged = |error| OpenReadError::wrap_io_error(io::Error::other(self.damage().report(&whole, error)), path.to_owned());
             checksum::verify(&whole, &bytes).map_err(damaged)?;
@@ -101,25 +104,12 @@ impl Directory for NrtDirectory {
             };
             return norms::padded(path, file, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
         }
-        Ok(merge_thread::observed(path, file, &self.inner.merges))
+        Ok(file)
     }
 
-    fn delete(&self, path: &Path) -> Result<(), DeleteError> {
-        let mut state = self.inner.state.lock();
-        let failed = |error: io::Error| {
-            if error.kind() == io::ErrorKind::NotFound {
-                DeleteError::FileDoesNotExist(path.to_owned())
-            } else {
-                DeleteError::IoError { io_error: Arc::new(error), filepath: path.to_owned() }
-            }
-        };
-        self.check_epoch(&state).map_err(failed)?;
-        if path == Path::new(META) || state.is_kept(&path.to_string_lossy()) {
-            state.deferred.insert(path.to_owned());
-            return Ok(());
-        }
-        state.forget(self.root(), path);
-        fs::remove_file(&self.inner.root.join(path)).map_err(failed)
+    /// tantivy only forgets the file. The directory deletes it when no commit and no merge needs it any more.
+    fn delete(&self, _: &Path) -> Result<(), DeleteError> {
+        Ok(())
     }
 
     fn exists(&self, path: &Path) -> Result<bool, OpenReadError> {
@@ -130,12 +120,12 @@ impl Directory for NrtDirectory {
     }
 
     fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
-        // Every merge opens a file early.
-        merge_thread::lower_priority();
         let failed = |error: io::Error| OpenWriteError::wrap_io_error(error, path.to_owned());
         let full = self.inner.root.join(path);
         let mut state = self.inner.state.lock();
         self.check_epoch(&state).map_err(failed)?;
+        let merge = MergeIo::current();
+        merge.as_deref().map_or(Ok(()), MergeIo::check).map_err(failed)?;
         if fs::exists(&full) {
             if state.names(&path.to_string_lossy()).unwrap_or(true) {
                 return Err(OpenWriteError::FileAlreadyExists(path.to_owned()));
@@ -145,7 +135,9 @@ impl Directory for NrtDirectory {
         state.deferred.remove(path);
         state.forget(self.root(), path);
         let file = File::create_new(&full).map_err(|error| failed(self.inner.note_space(error)))?;
-        Ok(BufWriter::new(Box::new(NrtFile { file, name: path.to_owned(), hasher: BlockHasher::default(), directory: self.clone() })))
+        state.uncommitted.insert(path.to_owned());
+        let (name, hasher, directory) = (path.to_owned(), BlockHasher::default(), self.clone());
+        Ok(BufWriter::new(Box::new(NrtFile { file, name, hasher, directory, merge, unsynced_bytes: 0 })))
     }
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
@@ -159,7 +151,6 @@ impl Directory for NrtDirectory {
         self.check_epoch(&state)?;
         if path == Path::new(META) {
             state.set_meta(data).map_err(io::Error::other)?;
-            self.inner.commits.send_replace(());
         } else if path == Path::new(MANAGED) {
             state.managed = Some(data.to_vec());
         } else {

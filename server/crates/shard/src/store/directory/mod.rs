@@ -1,19 +1,21 @@
 //! A tantivy directory whose commits are cheap, and become durable only on a flush.
 //!
-//! tantivy commits often, to make documents searchable. The translog provides durability, so a commit syncs nothing and `meta.json` stays
+//! The engine commits often, to make documents searchable. The translog provides durability, so a commit syncs nothing and `meta.json` stays
 //! in memory. [`NrtDirectory::flush`] makes the current commit durable: it syncs the commit's files and the folder, replaces `meta.json`,
-//! then syncs the folder again. A file is deleted only when no commit references it, whether current, durable, possibly durable or leased.
+//! then syncs the folder again. A file is deleted only when no merge reads it and no commit references it, whether current, durable,
+//! possibly durable or leased.
 //!
 //! Edge cases:
-//! - A dropped writer may still have a merge running, whose files and commits must not mix with the next writer's. Each handle therefore
-//!   carries an *epoch*, and a handle of an old epoch cannot write.
+//! - An abandoned merge may still be running after the index has returned to an earlier state, or was closed. Each handle therefore carries
+//!   an *epoch*, and a handle of an old epoch cannot create, commit or delete.
 //! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
 mod for_tantivy;
-mod merge_thread;
+mod merge_io;
 mod segment_entry;
 mod verified_reads;
 
+pub(crate) use merge_io::MergeIo;
 pub(crate) use segment_entry::{SegmentEntry, segments_of};
 pub(super) use verified_reads::PageCache;
 
@@ -23,7 +25,7 @@ use super::damage::Damage;
 use super::files::META;
 use crate::stats::MergeCounts;
 use parking_lot::{Condvar, Mutex};
-use segment_entry::files_named;
+use segment_entry::{NamedFiles, files_named, stem_of};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -48,9 +50,9 @@ struct Inner {
     unlocked: Condvar,
     /// Serializes syncs, so that no thread treats a file as synced after another thread failed to sync it.
     syncing: Mutex<()>,
-    /// Whether a tantivy write hit a full disk, which tantivy does not always report.
+    /// Whether a write outside a merge hit a full disk, which tantivy does not always report.
     out_of_space: AtomicBool,
-    /// Signals each tantivy commit, including the one at the end of each merge.
+    /// Signals each commit, including the one at the end of each merge.
     commits: watch::Sender<()>,
     damage: Arc<Damage>,
     merges: Arc<MergeCounts>,
@@ -59,7 +61,7 @@ struct Inner {
 #[derive(Default)]
 struct State {
     epoch: u64,
-    /// The content of `meta.json` as tantivy last wrote it.
+    /// The content of `meta.json` as of the last commit.
     meta: Option<CommitPoint>,
     managed: Option<Vec<u8>>,
     /// The fields of the current schema that have norms.
@@ -71,8 +73,12 @@ struct State {
     checksums: HashMap<PathBuf, Arc<BlockChecksums>>,
     /// Whether the folder may be deleted.
     closed: bool,
-    /// Files whose deletion is deferred until no commit references them.
+    /// The new files that no commit has referenced yet.
+    uncommitted: HashSet<PathBuf>,
+    /// All other files. Each is deleted once nothing needs it.
     deferred: HashSet<PathBuf>,
+    /// The segments that merges read.
+    pinned: HashSet<String>,
     durable: Option<Arc<DurableCommit>>,
     /// The commit being flushed. If the flush fails half-way, the disk may hold either this commit or `durable`, so the files of both must
     /// be kept for the next open.
@@ -192,6 +198,8 @@ impl NrtDirectory {
             let mut state = self.inner.state.lock();
             state.epoch += 1;
             state.managed = None;
+            state.uncommitted.clear();
+            state.pinned.clear();
             let present =
                 fs::list(&self.inner.root)?.into_iter().filter(|name| name != META && block_checksums::segment_file_of(name).is_none());
             state.deferred.extend(present.map(PathBuf::from));
@@ -213,9 +221,43 @@ impl NrtDirectory {
         !self.inner.state.lock().closed
     }
 
-    /// Replaces the current commit, for a change that tantivy cannot make itself. If `meta` has an empty schema, the present one stays.
-    pub(crate) fn replace_meta(&self, meta: &[u8]) -> Result<()> {
-        self.inner.state.lock().set_meta(meta)
+    /// Sets fields of the current commit.
+    pub(crate) fn set_in_meta(&self, fields: impl IntoIterator<Item = (&'static str, serde_json::Value)>) -> Result<()> {
+        let mut state = self.inner.state.lock();
+        self.check_epoch(&state)?;
+        let damaged = |error| Error::Corrupt { reason: format!("[{META}] is no object: {error}") };
+        let present = state.meta.as_ref().map_or(&[][..], CommitPoint::without_schema);
+        let mut meta: serde_json::Map<String, serde_json::Value> = serde_json::from_slice(present).map_err(damaged)?;
+        meta.extend(fields.into_iter().map(|(key, value)| (key.to_owned(), value)));
+        state.set_meta(&serde_json::to_vec_pretty(&meta).map_err(damaged)?)
+    }
+
+    /// As [`Self::set_in_meta`], for a change of the segments, which the subscribers are told of.
+    pub(crate) fn commit(&self, fields: impl IntoIterator<Item = (&'static str, serde_json::Value)>) -> Result<()> {
+        self.set_in_meta(fields)?;
+        self.inner.commits.send_replace(());
+        Ok(())
+    }
+
+    /// Gives up the uncommitted files of the `discarded` segments, and deletes all files that nothing needs. Those of the `pinned` segments
+    /// stay until the next call. Does nothing in an old epoch.
+    pub(crate) fn collect_garbage(&self, discarded: &[String], pinned: HashSet<String>) -> Result<()> {
+        let mut state = self.inner.state.lock();
+        if self.check_epoch(&state).is_err() {
+            return Ok(());
+        }
+        let State { uncommitted, deferred, .. } = &mut *state;
+        deferred.extend(uncommitted.extract_if(|file| discarded.iter().any(|stem| stem == stem_of(&file.to_string_lossy()))));
+        state.pinned = pinned;
+        state.remove_unreferenced(self.root())
+    }
+
+    /// Keeps the files of these segments, besides those that are pinned already.
+    pub(crate) fn pin(&self, stems: impl Iterator<Item = String>) {
+        let mut state = self.inner.state.lock();
+        if self.check_epoch(&state).is_ok() {
+            state.pinned.extend(stems);
+        }
     }
 
     /// Returns the schema of the current commit.
@@ -344,20 +386,7 @@ impl NrtDirectory {
 
     /// Deletes the deferred files that no commit references any more.
     fn remove_unreferenced(&self) -> Result<()> {
-        let mut state = self.inner.state.lock();
-        let mut going = Vec::new();
-        for file in &state.deferred {
-            let name = file.to_string_lossy();
-            if !state.names(&name)? {
-                going.push(file.clone());
-            }
-        }
-        for file in going {
-            fs::remove_file_if_exists(&self.inner.root.join(&file))?;
-            state.deferred.remove(&file);
-            state.forget(self.root(), &file);
-        }
-        Ok(())
+        self.inner.state.lock().remove_unreferenced(self.root())
     }
 
     /// Returns the contents of a completely written file.
@@ -377,14 +406,18 @@ impl NrtDirectory {
 
     /// Refuses a handle of an old epoch.
     fn check_epoch(&self, state: &State) -> io::Result<()> {
-        if state.epoch == self.epoch { Ok(()) } else { Err(io::Error::other("the writer of this handle was replaced")) }
+        if state.epoch == self.epoch { Ok(()) } else { Err(io::Error::other("the index of this handle was closed or replaced")) }
     }
 }
 
 impl Inner {
     fn note_space(&self, error: io::Error) -> io::Error {
         if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
-            self.out_of_space.store(true, Ordering::Release);
+            // A merge that fails leaves the index as it was.
+            match MergeIo::current() {
+                Some(merge) => merge.note_full_disk(),
+                None => self.out_of_space.store(true, Ordering::Release),
+            }
         }
         error
     }
@@ -392,7 +425,24 @@ impl Inner {
 
 impl State {
     fn set_meta(&mut self, meta: &[u8]) -> Result<()> {
-        self.meta = Some(CommitPoint::parse(meta, self.meta.as_ref())?);
+        let meta = CommitPoint::parse(meta, self.meta.as_ref())?;
+        let named = NamedFiles::of(meta.without_schema())?;
+        self.deferred.extend(self.uncommitted.extract_if(|file| named.contains(&file.to_string_lossy())));
+        self.meta = Some(meta);
+        Ok(())
+    }
+
+    fn remove_unreferenced(&mut self, root: &Path) -> Result<()> {
+        let named = self.meta.as_ref().map(|meta| NamedFiles::of(meta.without_schema())).transpose()?.unwrap_or_default();
+        // A merge has read the deletes of its sources before it begins.
+        let is_pinned = |name: &str| !name.ends_with(".del") && self.pinned.contains(stem_of(name));
+        let is_needed = |name: &str| named.contains(name) || self.is_kept(name) || is_pinned(name);
+        let going: Vec<PathBuf> = self.deferred.iter().filter(|file| !is_needed(&file.to_string_lossy())).cloned().collect();
+        for file in going {
+            fs::remove_file_if_exists(&root.join(&file))?;
+            self.deferred.remove(&file);
+            self.forget(root, &file);
+        }
         Ok(())
     }
 
@@ -411,7 +461,7 @@ impl State {
             return Ok(true);
         }
         match &self.meta {
-            Some(meta) => Ok(segments_of(meta.without_schema())?.iter().any(|segment| segment.names(file))),
+            Some(meta) => Ok(NamedFiles::of(meta.without_schema())?.contains(file)),
             None => Ok(false),
         }
     }

@@ -27,15 +27,6 @@ impl SegmentEntry {
     pub(crate) fn stem(&self) -> String {
         self.segment_id.replace('-', "")
     }
-
-    pub(super) fn names(&self, file: &str) -> bool {
-        match file.split_once('.') {
-            Some((stem, rest)) if stem == self.stem() => {
-                !rest.ends_with("del") || self.deletes.as_ref().is_some_and(|deletes| rest == format!("{}.del", deletes.opstamp))
-            }
-            _ => false,
-        }
-    }
 }
 
 pub(crate) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
@@ -44,11 +35,28 @@ pub(crate) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
         .map_err(|error| Error::Corrupt { reason: format!("[{META}] cannot be read: {error}") })
 }
 
+/// Returns the name of the segment that a file belongs to.
+pub(super) fn stem_of(file: &str) -> &str {
+    file.split('.').next().unwrap_or_default()
+}
+
+/// The files of a commit: for each of its segments, the ending of its current file of deletes.
+#[derive(Default)]
+pub(super) struct NamedFiles(HashMap<String, Option<String>>);
+
+impl NamedFiles {
+    pub(super) fn of(meta: &[u8]) -> Result<Self> {
+        let entry = |segment: SegmentEntry| (segment.stem(), segment.deletes.map(|deletes| format!("{}.del", deletes.opstamp)));
+        Ok(Self(segments_of(meta)?.into_iter().map(entry).collect()))
+    }
+
+    pub(super) fn contains(&self, file: &str) -> bool {
+        let Some((stem, ending)) = file.split_once('.') else { return false };
+        self.0.get(stem).is_some_and(|deletes| !ending.ends_with("del") || deletes.as_deref() == Some(ending))
+    }
+}
+
 pub(super) fn files_named(meta: &[u8], present: &[String]) -> Result<BTreeSet<String>> {
-    let segments: HashMap<String, SegmentEntry> = segments_of(meta)?.into_iter().map(|segment| (segment.stem(), segment)).collect();
-    let named = |file: &&String| {
-        let stem = file.split('.').next().unwrap_or_default();
-        segments.get(stem).is_some_and(|segment| segment.names(file))
-    };
-    Ok(present.iter().filter(named).cloned().collect())
+    let named = NamedFiles::of(meta)?;
+    Ok(present.iter().filter(|file| named.contains(file)).cloned().collect())
 }
