@@ -8,7 +8,8 @@ use std::time::Duration;
 use tandem_cli::{Arguments, complain, say};
 use tandem_common::env::{machine, memory, resident};
 use tandem_common::inline_work::INLINE_WORK;
-use tandem_common::{Error, Result, blocking, build, log};
+use tandem_common::settings::catalogue::{NODE_PROCESSORS, PROCESSORS};
+use tandem_common::{Error, Result, Settings, blocking, build, log};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// How long abandoned blocking work may delay the exit of the process.
@@ -16,6 +17,9 @@ const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);
 /// How long an idle thread of the blocking pool lives. Tokio wakes idle threads in turn, so with its default of 10 s a few requests a
 /// second keep all the threads of the largest burst so far.
 const IDLE_THREAD_LIFETIME: Duration = Duration::from_secs(1);
+
+/// The most that `node.processors` may be.
+const PROCESSORS_MAX: f64 = 1_024.0;
 
 /// Runs the command that the arguments give, and returns its exit code.
 pub fn main() -> ExitCode {
@@ -25,8 +29,14 @@ pub fn main() -> ExitCode {
     // These must run before any other thread starts.
     memory::use_ordinary_pages();
     allocator::fit_to(memory::total());
+    // The pools are sized before the node starts. It reads its configuration again, and reports what is wrong with it.
+    if arguments.command_verb().is_none()
+        && let Ok(Ok(Some(count))) = arguments.config().map(|config| configured_processors(&config.settings()))
+    {
+        blocking::allocate_processors(count);
+    }
     // Inline searches may use every processor, and must leave one thread free.
-    let network_threads = std::thread::available_parallelism().map_or(1, usize::from) + 1;
+    let network_threads = blocking::allocated_processors() + 1;
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     builder
         .worker_threads(network_threads)
@@ -57,6 +67,18 @@ pub fn main() -> ExitCode {
     code
 }
 
+/// Returns `node.processors`, if it is set.
+fn configured_processors(settings: &Settings) -> Result<Option<usize>> {
+    let Some((key, text)) = [NODE_PROCESSORS, PROCESSORS].iter().find_map(|setting| Some((setting.key, setting.explicit_text(settings)?)))
+    else {
+        return Ok(None);
+    };
+    match text.trim().parse::<f64>() {
+        Ok(count) if count > 0.0 && count <= PROCESSORS_MAX => Ok(Some(count.ceil() as usize)),
+        _ => Err(Error::illegal_argument(format!("[{key}] must be a number above 0 and at most {PROCESSORS_MAX}, not [{text}]"))),
+    }
+}
+
 /// Runs a node until SIGTERM or SIGINT.
 async fn run(arguments: &Arguments) -> Result<()> {
     let config = arguments.config()?;
@@ -66,6 +88,10 @@ async fn run(arguments: &Arguments) -> Result<()> {
     tandem_analysis::set_config_folder(&config.folder())?;
     for warning in &config.warnings {
         log::warn!("{warning}");
+    }
+    // Earlier releases took any value, so a wrong one must not stop an upgrade.
+    if let Err(error) = configured_processors(&config.settings()) {
+        log::warn!(%error, "using all available processors");
     }
     // Install the handlers before anything is opened, so that a signal during startup is not lost.
     let watched = |kind| signal(kind).map_err(Error::from);

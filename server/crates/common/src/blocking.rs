@@ -39,10 +39,27 @@ static LANES: OnceLock<[Semaphore; 3]> = OnceLock::new();
 /// The threads that only [`Lane::Express`] may use, besides [`index_threads`].
 const EXPRESS_THREADS: usize = 5;
 
+/// The number of processors that the node was given, or has found.
+static ALLOCATED: OnceLock<usize> = OnceLock::new();
+
+/// Returns the number of processors that the process may use.
+pub fn available_processors() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+/// Puts `node.processors` in force. It has no effect once any pool has been sized.
+pub fn allocate_processors(count: usize) {
+    ALLOCATED.get_or_init(|| count.max(1));
+}
+
+/// Returns `node.processors`, or else the available processors.
+pub fn allocated_processors() -> usize {
+    *ALLOCATED.get_or_init(available_processors)
+}
+
 /// Returns the number of processors that limits are derived from: at least two, and in a simulation the same on every machine.
 pub fn processors() -> usize {
-    static FOUND: OnceLock<usize> = OnceLock::new();
-    if simulation::is_active() { 2 } else { *FOUND.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from).max(2)) }
+    if simulation::is_active() { 2 } else { allocated_processors().max(2) }
 }
 
 /// Returns how many indices of a node may be worked on at a time.

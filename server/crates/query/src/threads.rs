@@ -2,7 +2,6 @@
 
 use crate::term_lookups::TermLookups;
 use std::ops::Range;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::budget::{self, Budget};
 use tandem_common::{Error, Result};
@@ -52,8 +51,7 @@ impl Drop for Searching {
 }
 
 pub(crate) fn processors() -> usize {
-    static PROCESSORS: OnceLock<usize> = OnceLock::new();
-    *PROCESSORS.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from))
+    tandem_common::blocking::allocated_processors()
 }
 
 /// Returns how many processors no search uses at the moment.

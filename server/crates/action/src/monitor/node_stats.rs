@@ -58,8 +58,11 @@ pub struct NodeStats {
     pub connections_open: u64,
     /// Client connections opened since the node started.
     pub connections_opened: u64,
-    /// The number of available processors.
+    /// The number of processors for which the node's pools are sized.
     pub processors: u32,
+    /// The number that its process may use. A node of an earlier release does not send it, and uses them all.
+    #[serde(default)]
+    pub available_processors: Option<u32>,
     /// The explicitly configured node settings, with flat keys and without secrets.
     pub settings: tandem_common::Settings,
     /// The size of the indexing buffer, in bytes.
@@ -234,7 +237,8 @@ pub(crate) async fn local_stats_without_shards(services: &Services) -> Result<No
         aggregations: services.aggregations_memory(),
         connections_open: services.connections.open.load(Ordering::Relaxed),
         connections_opened: services.connections.opened.load(Ordering::Relaxed),
-        processors: std::thread::available_parallelism().map_or(1, |count| u32::try_from(count.get()).unwrap_or(u32::MAX)),
+        processors: u32::try_from(blocking::allocated_processors()).unwrap_or(u32::MAX),
+        available_processors: u32::try_from(blocking::available_processors()).ok(),
         settings: nodes::without_secrets(&services.settings),
         index_buffer: tandem_common::units::parse_memory(buffer, INDEX_BUFFER_SIZE.key, total).unwrap_or(0),
         response_times: services.response_times.all(),

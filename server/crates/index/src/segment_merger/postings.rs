@@ -89,7 +89,8 @@ fn advance(source: usize, cursors: &mut [TermCursor<'_>], heads: &mut Vec<Head>)
         None => first[..term.len()].copy_from_slice(term),
     }
     let prefix = u64::from_be_bytes(first);
-    let is_greater = |head: &Head| head.prefix > prefix || (head.prefix == prefix && (cursors[head.source].term(), head.source) > (term, source));
+    let is_greater =
+        |head: &Head| head.prefix > prefix || (head.prefix == prefix && (cursors[head.source].term(), head.source) > (term, source));
     let place = heads.iter().rposition(is_greater).map_or(0, |at| at + 1);
     heads.insert(place, Head { prefix, source });
 }
@@ -226,9 +227,9 @@ impl SourceField<'_> {
         let postings = docs.iter().copied().zip(frequencies.iter().copied());
         match &self.source.new_docs {
             None => to.add_documents(postings.clone().map(|(doc, frequency)| (self.source.first_doc + doc, frequency))),
-            Some(new_docs) => {
-                to.add_documents(postings.clone().map(|(doc, frequency)| (new_docs[doc as usize], frequency)).filter(|(doc, _)| *doc != DELETED))
-            }
+            Some(new_docs) => to.add_documents(
+                postings.clone().map(|(doc, frequency)| (new_docs[doc as usize], frequency)).filter(|(doc, _)| *doc != DELETED),
+            ),
         }
 
         let Some(Positions { reader, offset, deltas }) = positions else { return };

@@ -67,7 +67,8 @@ fn merge_with_both(schema: Schema, sources: &[Source<'_>], from: Compressor, to:
     let segments: Vec<Segment> = sources.iter().map(write).collect();
     let alive: Vec<_> = sources.iter().map(|(documents, is_live)| alive(documents.len(), is_live)).collect();
 
-    let open = |(segment, alive): (&Segment, &Option<AliveBitSet>)| SegmentReader::open_with_custom_alive_set(segment, alive.clone()).unwrap();
+    let open =
+        |(segment, alive): (&Segment, &Option<AliveBitSet>)| SegmentReader::open_with_custom_alive_set(segment, alive.clone()).unwrap();
     let readers: Vec<SegmentReader> = segments.iter().zip(&alive).map(open).collect();
     *index.settings_mut() = settings(to);
     let ours = index.new_segment();

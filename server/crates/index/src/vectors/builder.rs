@@ -90,7 +90,7 @@ impl Builder<'_> {
                 chunk.iter().for_each(|node| visit(*node, &mut visited));
             }
         };
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let processors = tandem_common::blocking::allocated_processors();
         std::thread::scope(|scope| {
             for _ in 1..(nodes.len() / self.nodes_per_thread).min(processors).min(THREADS_MAX) {
                 scope.spawn(work);

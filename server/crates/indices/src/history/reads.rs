@@ -43,7 +43,7 @@ struct Bounds {
 
 impl Bounds {
     fn of(state: &ClusterState) -> Self {
-        let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
+        let processors = tandem_common::blocking::allocated_processors();
         let readers = Some(HISTORY_READERS.get(state)).filter(|readers| *readers > 0).unwrap_or(processors * 3 / 2 + 1);
         Self { readers, waiting: HISTORY_QUEUE.get(state) }
     }

@@ -54,10 +54,8 @@ mod warned {
             Node: "cache.recycler.*", "", Text;
             Node: "indices.breaker.total.use_real_memory", "true", Bool;
         }
-        "The number of threads follows from the processors that the process may use." {
+        "The number of threads follows from node.processors." {
             Node: "thread_pool.*", "", Text;
-            Node: "processors", "", Text;
-            Node: "node.processors", "", Text;
         }
         "A node has one data folder, and writes nowhere else." {
             Node: "node.max_local_storage_nodes", "1", Text;

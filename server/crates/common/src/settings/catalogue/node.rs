@@ -102,6 +102,10 @@ settings! {
     INITIAL_MASTER_NODES: Vec<String> = "cluster.initial_master_nodes", "", List;
     /// After how many entries of its Raft log the node stores a snapshot of the cluster state.
     RAFT_SNAPSHOT_ENTRIES: u32 = "cluster.raft.snapshot_entries", "1000", int(1);
+    /// The processors for which all thread pools are sized, by default those that the process may use. A fraction is rounded up.
+    NODE_PROCESSORS: String = "node.processors", "", Text;
+    /// The earlier name of node.processors.
+    PROCESSORS: String = "processors", "", Text;
     /// The memory for operations that are not yet refreshed, shared by all shards of the node.
     INDEX_BUFFER_SIZE: String = "indices.memory.index_buffer_size", "10%", Text;
     /// The memory that one request may hold on a node; beyond it the request gets 429.

@@ -116,7 +116,7 @@ impl OsTotalsJson {
     fn of(nodes: &[&NodeStats]) -> Self {
         let processors = sum(nodes, |stats| u64::from(stats.processors));
         Self {
-            available_processors: processors,
+            available_processors: sum(nodes, |stats| u64::from(stats.available_processors.unwrap_or(stats.processors))),
             allocated_processors: processors,
             names: vec![OsNameJson { name: "Linux", count: nodes.len() }],
             pretty_names: vec![OsPrettyNameJson { pretty_name: "Linux", count: nodes.len() }],

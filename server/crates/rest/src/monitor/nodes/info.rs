@@ -174,7 +174,7 @@ impl OsInfoJson {
             pretty_name: "Linux",
             arch: std::env::consts::ARCH,
             version: stats.os_version.clone(),
-            available_processors: stats.processors,
+            available_processors: stats.available_processors.unwrap_or(stats.processors),
             allocated_processors: stats.processors,
         }
     }
