@@ -5,6 +5,8 @@ indices: [streams-kept]
 differences:
   - name: workload-plugin
     why: OpenSearch manages workload groups through a plugin, which the server that the scenarios were run against lacks.
+  - name: segment-memory
+    why: Tandem shows what it keeps in memory for segments, where OpenSearch always shows 0.
 
 before:
   - {do: PUT /streams-kept, body: {settings: {number_of_replicas: 0}, mappings: {properties: {a: {type: text, fielddata: true}}}}, status: 200}
@@ -33,6 +35,15 @@ scenarios:
       - {do: GET /streams-kept/_stats, within_seconds: 5, status: 200, match: {_all.total.fielddata.memory_size_in_bytes: 0}}
       - {do: POST /streams-kept/_cache/clear, status: 200}
       - {do: GET /streams-kept/_stats, within_seconds: 5, status: 200, match: {_all.total.request_cache.memory_size_in_bytes: 0}}
+
+  - name: open columns are counted, and cleared if no cache is named
+    steps:
+      - {do: POST /streams-kept/_search, body: {sort: [_seq_no]}, status: 200}
+      - {do: POST /streams-kept/_cache/clear?query=true, status: 200}
+      - do: GET /streams-kept/_stats/segments
+        differs: {name: segment-memory, opensearch: {status: 200}, tandem: {status: 200, raw: ['"memory_in_bytes":[1-9]', '"doc_values_memory_in_bytes":[1-9]']}}
+      - {do: POST /streams-kept/_cache/clear, status: 200}
+      - {do: GET /streams-kept/_stats/segments, within_seconds: 5, status: 200, match: {_all.total.segments.memory_in_bytes: 0}}
 
   - name: nothing needs an upgrade and no index dangles
     steps:

@@ -64,6 +64,11 @@ impl DocStore {
         Ok(DocStore { blocks: file.slice_to(index.start), layers, compression, cached: Blocks::default() })
     }
 
+    /// Keeps its decompressed blocks in `cached`.
+    pub(crate) fn cached_in(self, cached: Blocks) -> Self {
+        DocStore { cached, ..self }
+    }
+
     /// Loads a document. Blocks if its pages are not in memory.
     pub(crate) fn get(&self, doc: DocId) -> io::Result<StoredDocument> {
         let Checkpoint { first_doc, bytes } = self.seek(doc).ok_or_else(|| malformed("the skip index"))?;

@@ -15,13 +15,14 @@ pub use statistics::VisibleCounts;
 pub use tandem_redaction::FieldRules;
 pub use thresholds::Thresholds;
 
+use super::caches::ShardCaches;
 use super::columns::{LiveDocs, SegmentView, SegmentViews};
 use super::inverted::InvertedIndex;
 use super::schema::ShardSchema;
 use crate::stored_document::GetResult;
-use operations::OperationColumns;
 use restricted::Restricted;
 use std::collections::{BTreeMap, HashSet};
+use std::convert::Infallible;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -72,17 +73,21 @@ pub struct ShardSearcher {
     views: Arc<[Arc<SegmentView>]>,
     /// Set if it shows only what a user's roles allow.
     restricted: Option<Arc<Restricted>>,
-    /// The cache of restricted searchers derived from this one.
-    restrictions: Arc<Cache>,
+    /// What depends on its deletions: its live documents, and the restricted searchers derived from it.
+    own_cache: Arc<Cache>,
+    /// The caches of all searchers of the shard.
+    pub(crate) caches: Arc<ShardCaches>,
 }
 
 /// The readers of a segment that belong to one searcher. Cached, because opening them costs more than a lookup.
 #[derive(Default)]
 struct Opened {
     ids: OnceLock<Arc<InvertedIndex>>,
-    operations: OnceLock<OperationColumns>,
-    live_docs: OnceLock<LiveDocs>,
 }
+
+/// The cache key of the live documents of the segment with this ordinal.
+#[derive(PartialEq, Eq, Hash)]
+struct LiveDocsOf(u32);
 
 fn failed(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("cannot read the index: {error}"))
@@ -106,9 +111,9 @@ impl ShardSearcher {
         let opened = searcher.segment_readers().iter().map(|_| Opened::default()).collect();
         let number = SEARCHERS.fetch_add(1, Ordering::Relaxed);
         let across_segments = Arc::clone(&views.across_segments);
+        let caches = Arc::clone(&views.caches);
         let views = views.of(searcher.segment_readers());
         let similarities = Arc::clone(analysis.similarities());
-        let (restricted, restrictions) = (None, Arc::default());
         ShardSearcher {
             shard,
             aliases: Arc::default(),
@@ -124,8 +129,9 @@ impl ShardSearcher {
             thresholds: &Thresholds::DEFAULT,
             opened,
             views,
-            restricted,
-            restrictions,
+            restricted: None,
+            own_cache: caches.others.cache(),
+            caches,
         }
     }
 
@@ -158,9 +164,10 @@ impl ShardSearcher {
     }
 
     /// Returns the live documents of the segment with this ordinal, or `None` if it has no deleted ones.
-    pub fn live_docs(&self, ord: u32) -> Option<&LiveDocs> {
+    pub fn live_docs(&self, ord: u32) -> Option<Arc<LiveDocs>> {
         let alive = self.searcher.segment_readers().get(ord as usize)?.alive_bitset()?;
-        Some(self.opened.get(ord as usize)?.live_docs.get_or_init(|| LiveDocs::new(alive)))
+        let Ok(live_docs) = self.own_cache.get(LiveDocsOf(ord), LiveDocs::bytes, || Ok::<_, Infallible>(LiveDocs::new(alive)));
+        Some(live_docs)
     }
 
     fn ids(&self, ord: usize) -> Result<&InvertedIndex> {

@@ -15,6 +15,11 @@ use tantivy::directory::{FileHandle, FileSlice, OwnedBytes};
 /// The bytes that one checksum covers. A terabyte of segments takes 160 MB of memory.
 pub const BLOCK_BYTES: usize = 32 << 10;
 
+/// Returns the memory that the store takes for a file of this length: a checksum and a flag for each block.
+pub(crate) fn checksum_memory(file_bytes: usize) -> u64 {
+    (file_bytes / BLOCK_BYTES * (size_of::<u32>() + size_of::<AtomicBool>())) as u64
+}
+
 /// The checksums of a file, which its store keeps.
 pub trait BlockVerifier: Send + Sync {
     /// Returns whether each block has matched its checksum.

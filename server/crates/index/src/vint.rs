@@ -14,6 +14,20 @@ pub fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     None
 }
 
+/// As [`take_number`], for a `VIntU128`.
+#[inline]
+pub(crate) fn take_wide_number(bytes: &mut &[u8]) -> Option<u128> {
+    let mut value = 0u128;
+    for shift in (0..128).step_by(7) {
+        let byte = bytes.split_off_first()?;
+        value |= u128::from(byte & 0x7f) << shift;
+        if byte & 0x80 != 0 {
+            return Some(value);
+        }
+    }
+    None
+}
+
 /// Appends a `VInt`.
 pub fn put_number(bytes: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {

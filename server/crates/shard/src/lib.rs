@@ -356,6 +356,7 @@ impl IndexShard {
             field_data: searcher.field_data_bytes(),
             completion: searcher.suggestion_bytes(),
             request_cache: inner.request_cache.stats(),
+            segment_memory: searcher.segment_memory(),
             scrolls: inner.counters.scrolls.stats(),
             points_in_time: inner.counters.points_in_time.stats(),
         }

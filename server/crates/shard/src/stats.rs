@@ -12,6 +12,7 @@ use std::time::Duration;
 use tandem_common::SeqNo;
 use tandem_common::env::clock;
 use tandem_common::throttle::{Pacing, Throttle};
+use tandem_index::caches::SegmentMemory;
 
 /// An event count and the total time spent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +91,9 @@ pub struct ShardStats {
     /// Statistics of the request cache, which holds the results of searches that request no hits.
     #[serde(default)]
     pub request_cache: RequestCacheStats,
+    /// The memory that is kept for segments.
+    #[serde(default)]
+    pub segment_memory: SegmentMemory,
     /// Scroll contexts.
     #[serde(default)]
     pub scrolls: ContextStats,
@@ -394,6 +398,7 @@ impl AddAssign<&ShardStats> for ShardStats {
         self.query += other.query;
         self.fetch += other.fetch;
         self.request_cache += other.request_cache;
+        self.segment_memory += other.segment_memory;
         self.scrolls += other.scrolls;
         self.points_in_time += other.points_in_time;
         for (sums, others) in [(&mut self.field_data, &other.field_data), (&mut self.completion, &other.completion)] {

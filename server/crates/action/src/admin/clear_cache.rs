@@ -1,4 +1,4 @@
-//! `indices:admin/cache/clear`: empties the request cache and the fielddata cache of every copy.
+//! `indices:admin/cache/clear`: empties the caches of every copy.
 
 use crate::copies::{ClearCache, tell_copies};
 use crate::{Services, ShardsHeader};
@@ -14,6 +14,12 @@ pub struct Caches {
     pub request: bool,
     /// The fielddata of the fields that match these patterns, or of all if there is none.
     pub field_data: Option<Vec<String>>,
+    /// The filter cache, which is OpenSearch's query cache. Nodes of 0.12 ignore this field and the next.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub filters: bool,
+    /// All else that is cached for segments.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub segments: bool,
 }
 
 impl Caches {
@@ -23,6 +29,12 @@ impl Caches {
         }
         if let Some(patterns) = &self.field_data {
             shard.searcher().clear_field_data(patterns);
+        }
+        if self.filters {
+            shard.searcher().clear_filters();
+        }
+        if self.segments {
+            shard.searcher().clear_segment_memory();
         }
     }
 }

@@ -2,22 +2,25 @@
 //!
 //! - *What it is*: a [`Cache`] is the share of one owner, such as a segment, in the entries of the process. Any entry may be evicted in
 //!   favour of any other, by the policy of `quick_cache`. Only [`Blocks`] have a share of their own. Dropping either removes its entries.
-//! - *Types to know*: [`Cache`], [`Blocks`], [`Reserved`].
+//! - *Types to know*: [`Cache`], [`Blocks`], [`Reserved`], [`CacheGroup`].
 //! - **Invariants**: a key is a value of a type of its own, which holds all that the result depends on besides the owner. No lock is held
 //!   and nothing is stored while a result is computed, so a budget may unwind that. Callers that miss at once each compute it. Hashes have
 //!   a fixed seed. A hit allocates nothing, and takes a read lock on one shard.
 //! - *How it fails*: an entry above four fifths of the room that blocks leave is not kept.
 
+mod group;
 mod store;
 #[cfg(test)]
 mod tests;
+
+pub use group::CacheGroup;
 
 use crate::budget;
 use crate::env::memory;
 use foldhash::quality::FixedState;
 use std::any::{Any, TypeId};
 use std::hash::{BuildHasher, Hash, Hasher};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 use store::{Entry, Owner, Store};
 
@@ -50,15 +53,25 @@ impl<K: Any + Eq + Hash + Send + Sync> Key for K {}
 pub struct Cache {
     store: &'static Store,
     owner: OnceLock<Arc<Owner>>,
+    /// Removes an entry from the part of the store that has it.
+    remove_entry: fn(&Store, &Owner, u64),
 }
 
 impl Default for Cache {
     fn default() -> Self {
-        Cache { store: &STORE, owner: OnceLock::new() }
+        Cache::within(&STORE)
     }
 }
 
 impl Cache {
+    fn within(store: &'static Store) -> Self {
+        Cache { store, owner: OnceLock::new(), remove_entry: Store::remove }
+    }
+
+    fn for_blocks(store: &'static Store) -> Self {
+        Cache { store, owner: OnceLock::new(), remove_entry: Store::remove_block }
+    }
+
     /// Returns the result for a key. On a miss, `make` computes it and `bytes` returns its size.
     ///
     /// # Errors
@@ -132,12 +145,8 @@ impl Cache {
 
     /// Removes all entries.
     pub fn clear(&self) {
-        self.clear_with(Store::remove);
-    }
-
-    fn clear_with(&self, remove: fn(&Store, &Owner, u64)) {
         if let Some(owner) = self.owner.get() {
-            budget::unstoppable(|| owner.hashes().into_iter().for_each(|hash| remove(self.store, owner, hash)));
+            budget::unstoppable(|| owner.hashes().into_iter().for_each(|hash| (self.remove_entry)(self.store, owner, hash)));
         }
     }
 
@@ -164,8 +173,13 @@ impl Drop for Cache {
 }
 
 /// The decompressed blocks of one file, by their offset. Blocks give way only to other blocks, and evict nothing else.
-#[derive(Default)]
-pub struct Blocks(Cache);
+pub struct Blocks(Arc<Cache>);
+
+impl Default for Blocks {
+    fn default() -> Self {
+        Blocks(Arc::new(Cache::for_blocks(&STORE)))
+    }
+}
 
 impl Blocks {
     /// Returns a block, whose memory is charged to no request. On a miss, `read` provides it. One that is too large for the share of blocks
@@ -187,16 +201,12 @@ impl Blocks {
     }
 }
 
-impl Drop for Blocks {
-    fn drop(&mut self) {
-        self.0.clear_with(Store::remove_block);
-    }
-}
-
 /// Room under the cache's limit for memory that cannot be evicted. Dropping it gives the room back.
 pub struct Reserved {
     store: &'static Store,
     bytes: u64,
+    /// The sum of the group that has reserved it.
+    counted_in: Option<Arc<AtomicU64>>,
 }
 
 impl Reserved {
@@ -206,13 +216,16 @@ impl Reserved {
     }
 
     fn within(store: &'static Store, bytes: u64) -> Option<Self> {
-        budget::unstoppable(|| store.reserve(bytes)).then(|| Reserved { store, bytes })
+        budget::unstoppable(|| store.reserve(bytes)).then(|| Reserved { store, bytes, counted_in: None })
     }
 }
 
 impl Drop for Reserved {
     fn drop(&mut self) {
         self.store.release(self.bytes);
+        if let Some(sum) = &self.counted_in {
+            sum.fetch_sub(self.bytes, Ordering::Relaxed);
+        }
     }
 }
 

@@ -7,7 +7,7 @@ const LIMIT: usize = 1 << 20;
 /// Returns caches that share a store with nobody else.
 fn caches<const N: usize>() -> [Cache; N] {
     let store: &'static Store = Box::leak(Box::new(Store::new(LIMIT as u64 / 3 * 4)));
-    std::array::from_fn(|_| Cache { store, owner: OnceLock::new() })
+    std::array::from_fn(|_| Cache::within(store))
 }
 
 fn keep(cache: &Cache, key: u32, bytes: usize) {
@@ -65,8 +65,8 @@ fn a_large_entry_gives_way_to_small_ones_unless_it_is_used() {
 
 #[test]
 fn blocks_keep_to_their_share_and_an_oversized_one_stays_until_the_next_miss() {
-    let [others, file] = caches();
-    let file = Blocks(file);
+    let [others] = caches();
+    let file = Blocks(Arc::new(Cache::for_blocks(others.store)));
     let is_cached = |offset| file.get(offset, || Err(())).is_ok();
     let read = |offset, bytes| file.get(offset, || Ok::<_, ()>(vec![0; bytes])).unwrap();
     keep(&others, 0, LIMIT / 2);
@@ -141,4 +141,23 @@ fn a_computation_that_a_budget_stops_leaves_nothing_behind() {
     assert_eq!(budget::within(Duration::ZERO, || cache.get(0_u32, size_of_val, endless)), None);
     assert_eq!(cache.bytes(), 0);
     assert_eq!(cache.get(0_u32, size_of_val, || Ok::<u32, ()>(1)), Ok(Arc::new(1)));
+}
+
+#[test]
+fn a_group_measures_and_clears_its_members_and_keeps_none_alive() {
+    let group = CacheGroup::default();
+    let [kept, dropped] = [group.cache(), group.cache()];
+    let blocks = group.blocks();
+    keep(&kept, 0, 10_000);
+    keep(&dropped, 0, 20_000);
+    blocks.get(0, || Ok::<_, ()>(vec![0; 40_000])).unwrap();
+    let reserved = group.reserve(80_000).unwrap();
+    assert_eq!(group.bytes() / 10_000, 15);
+
+    drop(dropped);
+    assert_eq!(group.bytes() / 10_000, 13);
+    group.clear();
+    assert_eq!((group.bytes(), has(&kept, 0)), (80_000, false));
+    drop(reserved);
+    assert_eq!(group.bytes(), 0);
 }

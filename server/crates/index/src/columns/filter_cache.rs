@@ -32,18 +32,16 @@ pub enum CacheLookup {
 
 /// The filters of a segment.
 pub struct FilterCache {
-    matches: Cache,
+    matches: Arc<Cache>,
     /// The uses of recent filters that are not cached, by the hash of their key. Most never come again, and must not fill the cache.
     uses: Mutex<LruCache<u64, u32>>,
 }
 
-impl Default for FilterCache {
-    fn default() -> Self {
-        FilterCache { matches: Cache::default(), uses: Mutex::new(LruCache::sparse(COUNTED)) }
-    }
-}
-
 impl FilterCache {
+    pub(super) fn new(matches: Arc<Cache>) -> Self {
+        FilterCache { matches, uses: Mutex::new(LruCache::sparse(COUNTED)) }
+    }
+
     /// Looks up the filter with this key.
     pub fn ask(&self, key: &impl Key) -> CacheLookup {
         if let Some(matches) = self.peek(key) {
@@ -78,7 +76,7 @@ mod tests {
 
     #[test]
     fn a_filter_is_cached_if_it_recurs_before_other_filters_displace_it() {
-        let kept = FilterCache::default();
+        let kept = FilterCache::new(Arc::default());
         let is_seldom = |key: usize| matches!(kept.ask(&key), CacheLookup::Seldom);
         assert!((1..LOOKUPS).all(|_| is_seldom(0)));
         assert!((1..=COUNTED.get()).all(is_seldom));

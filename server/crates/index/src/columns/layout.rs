@@ -5,10 +5,10 @@
 
 use crate::verified::{BLOCK_BYTES, LazyBytes};
 use std::io;
-use std::ops::{Range, RangeInclusive};
+use std::ops::Range;
 use std::sync::Arc;
 use tantivy::columnar::column_index::{MultiValueIndex, open_column_index};
-use tantivy::columnar::column_values::{CodecType, open_u128_as_compact_u64};
+use tantivy::columnar::column_values::CodecType;
 use tantivy::columnar::{Cardinality, ColumnIndex, ColumnValues, Version};
 
 /// Values of up to this size are verified whole, which spares the check for each of them.
@@ -47,23 +47,6 @@ pub(super) fn open_index(bytes: &LazyBytes) -> io::Result<ColumnIndex> {
     Ok(index)
 }
 
-/// The values of an IP column.
-pub(super) struct Addresses {
-    /// Their compact codes.
-    pub(super) codes: Arc<dyn ColumnValues<u64>>,
-    /// tantivy's own reader. It is only for the mapping between codes and addresses, because it does not verify the codes.
-    pub(super) mapping: Arc<dyn ColumnValues<u64>>,
-}
-
-/// Opens the values of an IP column: a header, the codes, the mapping, and the length of that.
-pub(super) fn open_addresses(bytes: &LazyBytes) -> io::Result<Addresses> {
-    let (mapping_bytes, end) = lengths(bytes)?;
-    bytes.verify(0..MARGIN_BYTES)?;
-    bytes.verify(end - mapping_bytes..end)?;
-    let mapping = open_u128_as_compact_u64(bytes.unverified().clone())?;
-    Ok(Addresses { codes: EvenlyPacked::wrap(Arc::clone(&mapping), bytes.slice(0..end - mapping_bytes))?, mapping })
-}
-
 /// Values that all have the same width, after a short header. So the place of a row follows from its number, to within that header.
 struct EvenlyPacked<T> {
     values: Arc<dyn ColumnValues<T>>,
@@ -97,12 +80,6 @@ impl<T: PartialOrd + Copy + std::fmt::Debug + 'static> ColumnValues<T> for Evenl
     fn get_range(&self, start: u64, output: &mut [T]) {
         let rows = start as u32..(start + output.len() as u64) as u32;
         if self.verify(rows) { self.values.get_range(start, output) } else { output.fill(self.min_value()) }
-    }
-
-    fn get_row_ids_for_value_range(&self, range: RangeInclusive<T>, rows: Range<u32>, found: &mut Vec<u32>) {
-        if self.verify(rows.clone()) {
-            self.values.get_row_ids_for_value_range(range, rows, found);
-        }
     }
 
     fn min_value(&self) -> T {

@@ -18,6 +18,10 @@ impl LiveDocs {
         LiveDocs { words: (0..max_doc.div_ceil(64)).map(|word| u64::from_le_bytes(copy.tinyset(word).into_bytes())).collect() }
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        size_of_val(&*self.words)
+    }
+
     /// Unsets the bits of a block's deleted documents.
     #[inline]
     pub fn keep(&self, block: usize, bits: &mut BlockBits) {

@@ -3,7 +3,7 @@
 use super::files::SegmentFiles;
 use parking_lot::Mutex;
 use std::sync::Arc;
-use tandem_common::cache::Reserved;
+use tandem_common::cache::{CacheGroup, Reserved};
 use tandem_common::{Error, Result};
 use tandem_redaction::Mask;
 use tantivy::columnar::{ColumnarReader, ColumnarWriter, DynamicColumn, DynamicColumnHandle, StrColumn};
@@ -27,8 +27,8 @@ impl MaskedColumn {
         MaskedColumn { mask, built: Mutex::default() }
     }
 
-    /// Returns the masked column, or nothing where no document has a value.
-    pub(super) fn handles(&self, files: &SegmentFiles, path: &str) -> Result<Vec<DynamicColumnHandle>> {
+    /// Returns the masked column, or nothing where no document has a value. Its memory counts in `group`.
+    pub(super) fn handles(&self, files: &SegmentFiles, path: &str, group: &CacheGroup) -> Result<Vec<DynamicColumnHandle>> {
         let mut built = self.built.lock();
         if let Some((handles, _)) = &*built {
             return Ok(handles.clone());
@@ -38,7 +38,7 @@ impl MaskedColumn {
         let plain = columns.read_columns(path)?.first().map(DynamicColumnHandle::open).transpose()?;
         let Some(DynamicColumn::Str(plain)) = plain else { return Ok(Vec::new()) };
         let reserve = |bytes: usize| {
-            Reserved::new(bytes).ok_or_else(|| Error::Rejected { reason: format!("there is not enough memory to mask the field [{path}]") })
+            group.reserve(bytes).ok_or_else(|| Error::Rejected { reason: format!("there is not enough memory to mask the field [{path}]") })
         };
         let file = {
             let _building = reserve(plain.num_terms() * BYTES_PER_TERM + plain.ords().values.num_vals() as usize * BYTES_PER_VALUE)?;

@@ -1,4 +1,4 @@
-//! Numeric access to the doc values of segments. Columns stay open as long as a searcher uses the segment.
+//! Numeric access to the doc values of segments. Open columns are kept in the node's cache.
 //!
 //! Opening a column reads the headers of all its blocks, which takes longer than most searches do. A segment never changes, so its open
 //! columns are reused by later searchers.
@@ -6,6 +6,8 @@
 //! [`SegmentView::numbers`] returns a [`NumberColumn`]. It has bounds on the values of each block of 512 rows without reading the
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
 
+mod addresses;
+mod cached;
 mod counts;
 mod cursor;
 mod files;
@@ -20,6 +22,7 @@ mod runs;
 mod tests;
 mod texts;
 
+pub use addresses::Addresses;
 pub use counts::most_values;
 pub use cursor::FirstValues;
 pub(crate) use files::SegmentFiles;
@@ -41,10 +44,12 @@ pub(crate) use packed::bits_at;
 pub use runs::Run;
 pub use texts::TextColumn;
 
+use super::caches::ShardCaches;
 use super::doc_store::DocStore;
 use super::inverted::{InvertedIndex, InvertedIndices};
 use super::schema::name_among;
 use super::vectors::{SegmentVectors, VectorLookup, usage};
+use cached::OpenColumns;
 use parking_lot::Mutex;
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -74,12 +79,14 @@ pub(crate) enum ColumnRule {
 /// The vector fields of one segment.
 type OpenVectors = Arc<[Arc<SegmentVectors>]>;
 
+/// The cache key of the vectors of a field, with the norms that searches have computed.
+#[derive(PartialEq, Eq, Hash)]
+struct WithNorms(Field);
+
 /// The open columns of one segment.
-#[derive(Default)]
 pub struct SegmentView {
-    /// By tantivy's name; `None` where the segment has no such column.
-    numbers: Mutex<HashMap<Box<str>, Option<Arc<NumberColumn>>>>,
-    texts: Mutex<HashMap<Box<str>, Option<TextColumn>>>,
+    caches: Arc<ShardCaches>,
+    columns: OpenColumns,
     inverted: InvertedIndices,
     runs: OnceLock<Option<Box<[Run]>>>,
     vectors: Mutex<Option<OpenVectors>>,
@@ -88,7 +95,7 @@ pub struct SegmentView {
     /// The matches of filters that came repeatedly.
     pub filters: FilterCache,
     /// Whatever else searches have computed from the segment.
-    pub derived: Cache,
+    pub derived: Arc<Cache>,
     /// The fielddata of text fields, by field.
     pub(crate) field_data: Arc<Cache>,
     /// The size of the terms of a field. It is not in the cache, because statistics ask for it often and on network threads.
@@ -99,10 +106,34 @@ pub struct SegmentView {
     rules: HashMap<Box<str>, ColumnRule>,
 }
 
+impl Default for SegmentView {
+    fn default() -> Self {
+        SegmentView::empty(&Arc::default())
+    }
+}
+
 impl SegmentView {
-    fn new(segment: &SegmentReader) -> Arc<Self> {
+    fn empty(caches: &Arc<ShardCaches>) -> Self {
+        SegmentView {
+            caches: Arc::clone(caches),
+            columns: OpenColumns::new(caches.columns.cache()),
+            inverted: InvertedIndices::default(),
+            runs: OnceLock::new(),
+            vectors: Mutex::default(),
+            vector_lookup: OnceLock::new(),
+            doc_store: Arc::default(),
+            filters: FilterCache::new(caches.filters.cache()),
+            derived: caches.others.cache(),
+            field_data: Arc::default(),
+            dictionary_bytes: Mutex::default(),
+            files: SegmentFiles::default(),
+            rules: HashMap::new(),
+        }
+    }
+
+    fn new(segment: &SegmentReader, caches: &Arc<ShardCaches>) -> Arc<Self> {
         let files = SegmentFiles::of(segment);
-        Arc::new(SegmentView { inverted: InvertedIndices::new(segment, &files), files, ..SegmentView::default() })
+        Arc::new(SegmentView { inverted: InvertedIndices::new(segment, &files), files, ..SegmentView::empty(caches) })
     }
 
     /// Returns a view of the same segment that obeys these rules, and shares no cache with this one but the doc store and,
@@ -110,7 +141,13 @@ impl SegmentView {
     pub(crate) fn under(&self, rules: HashMap<Box<str>, ColumnRule>) -> SegmentView {
         let masks = rules.values().any(|rule| matches!(rule, ColumnRule::Masked(_)));
         let field_data = if masks { Arc::default() } else { Arc::clone(&self.field_data) };
-        SegmentView { files: self.files.clone(), doc_store: Arc::clone(&self.doc_store), field_data, rules, ..SegmentView::default() }
+        SegmentView {
+            files: self.files.clone(),
+            doc_store: Arc::clone(&self.doc_store),
+            field_data,
+            rules,
+            ..SegmentView::empty(&self.caches)
+        }
     }
 
     /// Returns the doc store, or `None` if a merge deleted its file before this view could hold it. The first call blocks.
@@ -119,7 +156,7 @@ impl SegmentView {
             return Ok(Some(open));
         }
         let Ok(file) = self.files.open("store") else { return Ok(None) };
-        let opened = DocStore::open(file).map_err(failed)?;
+        let opened = DocStore::open(file).map_err(failed)?.cached_in(self.caches.stored_blocks.blocks());
         Ok(Some(self.doc_store.get_or_init(|| opened)))
     }
 
@@ -132,7 +169,7 @@ impl SegmentView {
         match self.rules.get(path) {
             None => segment.fast_fields().dynamic_column_handles(path).map_err(failed),
             Some(ColumnRule::Hidden) => Ok(Vec::new()),
-            Some(ColumnRule::Masked(column)) => column.handles(&self.files, path),
+            Some(ColumnRule::Masked(column)) => column.handles(&self.files, path, &self.caches.columns),
         }
     }
 
@@ -149,16 +186,8 @@ impl SegmentView {
     /// # Errors
     /// The index cannot be read.
     pub fn numbers_named(&self, segment: &SegmentReader, path: &str) -> Result<Option<Arc<NumberColumn>>> {
-        if let Some(known) = self.numbers.lock().get(path) {
-            return Ok(known.clone());
-        }
-        let handles = self.handles(segment, path)?;
-        let opened = match handles.first() {
-            Some(handle) => Some(Arc::new(NumberColumn::open(handle, segment.max_doc())?)),
-            None => None,
-        };
-        self.numbers.lock().insert(path.into(), opened.clone());
-        Ok(opened)
+        let open = |handle: &DynamicColumnHandle| NumberColumn::open(handle, segment.max_doc());
+        self.columns.numbers(path, || Ok(self.handles(segment, path)?.first().map(open).transpose()?))
     }
 
     /// Returns the dictionary of a string field. The first call blocks.
@@ -167,12 +196,7 @@ impl SegmentView {
     /// The index cannot be read.
     pub fn texts(&self, segment: &SegmentReader, path: &str) -> Result<Option<TextColumn>> {
         let path = &*self.name_of(segment, path);
-        if let Some(known) = self.texts.lock().get(path) {
-            return Ok(known.clone());
-        }
-        let opened = self.handles(segment, path)?.first().map(TextColumn::open).transpose()?.flatten();
-        self.texts.lock().insert(path.into(), opened.clone());
-        Ok(opened)
+        self.columns.texts(path, || Ok(self.handles(segment, path)?.first().map(TextColumn::open).transpose()?.flatten()))
     }
 
     /// Returns the terms and postings of a field. The first call blocks.
@@ -188,7 +212,12 @@ impl SegmentView {
     /// # Errors
     /// The index cannot be read.
     pub fn vectors(&self, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
-        Ok(self.all_vectors()?.iter().find(|vectors| vectors.field() == field).cloned())
+        let Some(open) = self.all_vectors()?.iter().find(|vectors| vectors.field() == field).cloned() else { return Ok(None) };
+        if open.norms_bytes() == 0 {
+            return Ok(Some(open));
+        }
+        // The norms are the only part that grows with the segment, so searches collect them in a copy that the cache can evict.
+        self.derived.get(WithNorms(field), SegmentVectors::norms_bytes, || Ok(open.without_norms())).map(Some)
     }
 
     pub(crate) fn all_vectors(&self) -> Result<OpenVectors> {
@@ -226,11 +255,18 @@ impl SegmentView {
 }
 
 /// The segment views of a shard.
-#[derive(Default)]
 pub struct SegmentViews {
     kept: Mutex<HashMap<SegmentId, Arc<SegmentView>>>,
     last_unsearched: Mutex<Option<(SegmentId, Arc<SegmentView>)>>,
     pub(crate) across_segments: Arc<Cache>,
+    pub(crate) caches: Arc<ShardCaches>,
+}
+
+impl Default for SegmentViews {
+    fn default() -> Self {
+        let caches = Arc::<ShardCaches>::default();
+        SegmentViews { kept: Mutex::default(), last_unsearched: Mutex::default(), across_segments: caches.others.cache(), caches }
+    }
 }
 
 impl SegmentViews {
@@ -243,7 +279,7 @@ impl SegmentViews {
         let mut last = self.last_unsearched.lock();
         match &*last {
             Some((id, view)) if *id == segment.segment_id() => Arc::clone(view),
-            _ => Arc::clone(&last.insert((segment.segment_id(), SegmentView::new(segment))).1),
+            _ => Arc::clone(&last.insert((segment.segment_id(), SegmentView::new(segment, &self.caches))).1),
         }
     }
 
@@ -255,7 +291,7 @@ impl SegmentViews {
         kept.retain(|_, view| view.files.is_complete());
         let views: Arc<[Arc<SegmentView>]> = segments
             .iter()
-            .map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| SegmentView::new(segment))))
+            .map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| SegmentView::new(segment, &self.caches))))
             .collect();
         if kept.len() > segments.len() {
             kept.retain(|id, _| segments.iter().any(|segment| segment.segment_id() == *id));

@@ -3,6 +3,8 @@
 //! Numbers, dates and booleans are read as the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like). Strings are read
 //! as their ordinals in the segment, and IP addresses as their compact codes.
 
+use super::addresses::{self, Addresses};
+use super::cached::ColumnEntry;
 use super::layout;
 use super::packed::{BLOCK, Packed, Steps};
 use crate::verified::LazyBytes;
@@ -11,8 +13,12 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 use tantivy::DocId;
 use tantivy::columnar::column_index::{MultiValueIndex, Set as _};
-use tantivy::columnar::column_values::{CompactSpaceU64Accessor, load_u64_based_column_values};
+use tantivy::columnar::column_values::load_u64_based_column_values;
 use tantivy::columnar::{Cardinality, ColumnIndex, ColumnType, ColumnValues, DynamicColumnHandle};
+
+/// About what tantivy keeps in the index of a column for each block of documents, if some have no value, and if some have several.
+const OPTIONAL_INDEX_BYTES: usize = 1;
+const MULTIVALUED_INDEX_BYTES: usize = 48;
 
 /// A bit for each document of a block.
 pub type BlockBits = [u64; BLOCK / 64];
@@ -34,9 +40,10 @@ pub struct NumberColumn {
     /// A bit for each document that has a value. Used only if some documents have none.
     present: OnceLock<Box<[u64]>>,
     /// The mapping between codes and addresses, in an IP column.
-    addresses: Option<Arc<dyn ColumnValues<u64>>>,
+    addresses: Option<Addresses>,
     /// The bounds of each group of blocks.
     groups: OnceLock<Box<[GroupBounds]>>,
+    entry: Option<ColumnEntry>,
 }
 
 /// The value bounds of the documents in a block or in a group of blocks.
@@ -82,14 +89,57 @@ impl NumberColumn {
         let index = layout::open_index(&index)?;
 
         let (values, addresses) = if handle.column_type() == ColumnType::IpAddr {
-            let addresses = layout::open_addresses(&numbers)?;
-            (Values::Library(addresses.codes), Some(addresses.mapping))
+            let (codes, addresses) = addresses::open(&numbers)?;
+            (Values::Packed(codes), Some(addresses))
         } else if let Some(packed) = Packed::open(&numbers)? {
             (Values::Packed(packed), None)
         } else {
             (Values::Library(load_u64_based_column_values(numbers.read_all()?)?), None)
         };
-        Ok(NumberColumn { index, values, documents, present: OnceLock::new(), addresses, groups: OnceLock::new(), bytes: column })
+        Ok(NumberColumn {
+            index,
+            values,
+            documents,
+            present: OnceLock::new(),
+            addresses,
+            groups: OnceLock::new(),
+            bytes: column,
+            entry: None,
+        })
+    }
+
+    /// Tells the column its entry in the cache.
+    pub(super) fn cached_as(self, entry: ColumnEntry) -> Self {
+        NumberColumn { entry: Some(entry), ..self }
+    }
+
+    /// Returns the memory that it takes besides its file. Once any bounds were asked for, it counts all that may follow.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let blocks = (self.documents as usize).div_ceil(BLOCK);
+        let index = match &self.index {
+            ColumnIndex::Empty { .. } | ColumnIndex::Full => 0,
+            ColumnIndex::Optional(_) => blocks * OPTIONAL_INDEX_BYTES,
+            ColumnIndex::Multivalued(_) => blocks * MULTIVALUED_INDEX_BYTES,
+        };
+        let heads = match &self.values {
+            Values::Packed(packed) => packed.heads_bytes(),
+            Values::Library(_) => 0,
+        };
+        let addresses = self.addresses.as_ref().map_or(0, Addresses::bytes);
+        let present = self.present.get().map_or(0, |words| size_of_val(&**words));
+        // A block may get both loose and exact bounds.
+        let bounds = self.groups.get().map_or(0, |groups| size_of_val(&**groups) + 2 * blocks * size_of::<DocumentBounds>());
+        size_of::<Self>() + index + heads + addresses + present + bounds
+    }
+
+    /// Returns a part that is computed at its first use, and then counts in the cache.
+    #[inline]
+    fn computed<'p, T>(&self, part: &'p OnceLock<T>, compute: impl FnOnce() -> T) -> &'p T {
+        part.get().unwrap_or_else(|| {
+            let computed = part.get_or_init(compute);
+            self.entry.iter().for_each(ColumnEntry::update_size);
+            computed
+        })
     }
 
     /// Fails if a read may have given a neutral value in place of a damaged one. The result of a search is voided anyway.
@@ -120,7 +170,7 @@ impl NumberColumn {
             ColumnIndex::Full => self.documents,
             ColumnIndex::Optional(index) => index.num_non_nulls(),
             ColumnIndex::Multivalued(MultiValueIndex::MultiValueIndexV2(index)) => index.optional_index.num_non_nulls(),
-            ColumnIndex::Multivalued(_) => self.present.get_or_init(|| self.present_words()).iter().map(|word| word.count_ones()).sum(),
+            ColumnIndex::Multivalued(_) => self.computed(&self.present, || self.present_words()).iter().map(|word| word.count_ones()).sum(),
         }
     }
 
@@ -162,24 +212,6 @@ impl NumberColumn {
             Values::Packed(packed) => packed.get(row),
             Values::Library(values) => values.get_val(row),
         }
-    }
-
-    /// Returns the documents with a value in `low..=high`, as one bit set per block. Applies only to single-valued columns that tantivy
-    /// decodes, because its range search is faster than reading their values. Returns `None` for other columns.
-    pub fn find_between(&self, low: u64, high: u64) -> Option<Vec<BlockBits>> {
-        let (Values::Library(values), ColumnIndex::Full) = (&self.values, &self.index) else { return None };
-        let (low, high) = (low.max(values.min_value()), high.min(values.max_value()));
-        let (mut blocks, mut rows) = (vec![[0; BLOCK / 64]; (self.documents as usize).div_ceil(BLOCK)], Vec::new());
-        if low <= high {
-            values.get_row_ids_for_value_range(low..=high, 0..self.documents, &mut rows);
-        }
-        for row in rows {
-            let (block, position) = (row as usize / BLOCK, row as usize % BLOCK);
-            if let Some(word) = blocks.get_mut(block).and_then(|block| block.get_mut(position / 64)) {
-                *word |= 1 << (position % 64);
-            }
-        }
-        Some(blocks)
     }
 
     /// Reads the values of the rows starting at `first_row`. The rows must exist.
@@ -229,8 +261,8 @@ impl NumberColumn {
     }
 
     /// The mapping from its codes to IP addresses, if it is an IP column.
-    pub fn addresses(&self) -> Option<&CompactSpaceU64Accessor> {
-        self.addresses.as_ref()?.downcast_ref()
+    pub fn addresses(&self) -> Option<&Addresses> {
+        self.addresses.as_ref()
     }
 
     #[inline]
@@ -289,7 +321,7 @@ impl NumberColumn {
 
     #[inline]
     fn bounds(&self, group: usize) -> Option<&Bounds> {
-        let groups = self.groups.get_or_init(|| {
+        let groups = self.computed(&self.groups, || {
             let count = (self.documents as usize).div_ceil(BLOCK * self.group_blocks());
             std::iter::repeat_with(GroupBounds::default).take(count).collect()
         });
@@ -357,7 +389,7 @@ impl NumberColumn {
         if matches!(self.index, ColumnIndex::Full) {
             return first_bits(count);
         }
-        let words = self.present.get_or_init(|| self.present_words());
+        let words = self.computed(&self.present, || self.present_words());
         let mut found = [0; BLOCK / 64];
         found.iter_mut().zip(words.get(first / 64..).unwrap_or_default()).for_each(|(to, from)| *to = *from);
         found

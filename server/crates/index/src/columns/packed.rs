@@ -153,6 +153,12 @@ impl Packed {
         (data.len() >= used).then_some(Packed { data, heads, least, divisor, range, rows })
     }
 
+    /// Takes `rows` codes of `bits` bits each, none of which is above `most`. Returns `None` for malformed data.
+    pub(super) fn of_codes(data: LazyBytes, bits: u8, most: u32, rows: u32) -> Option<Packed> {
+        let is_valid = bits <= 32 && data.len() >= (rows as usize * usize::from(bits)).div_ceil(8);
+        is_valid.then_some(Packed { data, heads: Heads::Plain(bits), least: 0, divisor: 1, range: most.into(), rows })
+    }
+
     /// Parses the block headers, and returns them with the size of the blocks.
     fn read_heads(mut rest: &[u8], range: u64, rows: u32) -> Option<(Heads, usize)> {
         let mut start = 0;
@@ -168,6 +174,14 @@ impl Packed {
             start += (count * usize::from(*bits)).div_ceil(8);
         }
         Some((Heads::Lines(heads.into()), start))
+    }
+
+    /// Returns the memory of the block headers.
+    pub(super) fn heads_bytes(&self) -> usize {
+        match &self.heads {
+            Heads::Plain(_) => 0,
+            Heads::Lines(heads) => size_of_val(&**heads),
+        }
     }
 
     pub(super) fn rows(&self) -> u32 {

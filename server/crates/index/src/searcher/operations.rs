@@ -10,12 +10,6 @@ use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tantivy::schema::Field;
 use tantivy::{DocAddress, DocId, u64_to_i64};
 
-pub(super) struct OperationColumns {
-    seq_no: Arc<NumberColumn>,
-    op_term: Arc<NumberColumn>,
-    version: Arc<NumberColumn>,
-}
-
 /// The address of a document and the metadata of its last operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Found {
@@ -34,17 +28,9 @@ fn incomplete() -> Error {
 }
 
 impl ShardSearcher {
-    fn operation_columns(&self, ord: u32) -> Result<&OperationColumns> {
-        let opened = &self.opened[ord as usize].operations;
-        if let Some(columns) = opened.get() {
-            return Ok(columns);
-        }
-        let segment = self.searcher.segment_reader(ord);
-        let column = |field: Field| self.views[ord as usize].numbers_named(segment, self.name(field))?.ok_or_else(incomplete);
-        let seq_no = column(self.schema.seq_no())?;
-        let op_term = column(self.schema.op_term())?;
-        let version = column(self.schema.version())?;
-        Ok(opened.get_or_init(|| OperationColumns { seq_no, op_term, version }))
+    /// Returns the column of one of the three fields in the segment with this ordinal.
+    fn operation_column(&self, ord: u32, field: Field) -> Result<Arc<NumberColumn>> {
+        self.views[ord as usize].numbers_named(self.searcher.segment_reader(ord), self.name(field))?.ok_or_else(incomplete)
     }
 
     /// Returns the last operation on a document that is not a nested one. Blocks if the pages are not in memory.
@@ -52,9 +38,10 @@ impl ShardSearcher {
     /// # Errors
     /// The index cannot be read.
     pub fn found_at(&self, address: DocAddress) -> Result<Found> {
-        let columns = self.operation_columns(address.segment_ord)?;
-        let values = [&columns.seq_no, &columns.op_term, &columns.version].map(|column| column.first(address.doc_id));
-        columns.seq_no.check_store().map_err(failed)?;
+        let column = |field: Field| self.operation_column(address.segment_ord, field);
+        let columns = [column(self.schema.seq_no())?, column(self.schema.op_term())?, column(self.schema.version())?];
+        let values = columns.each_ref().map(|column| column.first(address.doc_id));
+        columns[0].check_store().map_err(failed)?;
         let [Some(seq_no), Some(op_term), Some(version)] = values else { return Err(incomplete()) };
         Ok(Found { address, seq_no: SeqNo(u64_to_i64(seq_no)), op_term: PrimaryTerm(op_term), version: u64_to_i64(version) })
     }
@@ -67,7 +54,7 @@ impl ShardSearcher {
         let mut count = 0;
         for (ord, segment) in (0..).zip(self.searcher.segment_readers()) {
             // Nested documents have no version of their own.
-            let versions = &self.operation_columns(ord)?.version;
+            let versions = self.operation_column(ord, self.schema.version())?;
             count += match versions.documents() == segment.max_doc() {
                 true => u64::from(segment.num_docs()),
                 false => segment.doc_ids_alive().filter(|doc| versions.count(*doc) > 0).count() as u64,
@@ -82,7 +69,7 @@ impl ShardSearcher {
     /// The index cannot be read.
     pub fn highest_version(&self) -> Result<i64> {
         (0..self.views.len() as u32)
-            .try_fold(0, |highest: i64, ord| Ok(highest.max(u64_to_i64(self.operation_columns(ord)?.version.most()))))
+            .try_fold(0, |highest: i64, ord| Ok(highest.max(u64_to_i64(self.operation_column(ord, self.schema.version())?.most()))))
     }
 
     /// Returns the first document of each block of documents in all segments.
@@ -102,20 +89,21 @@ impl ShardSearcher {
         range: &RangeInclusive<SeqNo>,
         mut visit: impl FnMut(SeqNo, DocAddress) -> Result<()>,
     ) -> Result<()> {
-        let columns = self.operation_columns(first.segment_ord)?;
+        let column = self.operation_column(first.segment_ord, self.schema.seq_no())?;
         let block = first.doc_id as usize / BLOCK;
         let overlaps = |(least, most): (u64, u64)| u64_to_i64(least) <= range.end().0 && u64_to_i64(most) >= range.start().0;
         let mut seq_nos = [0; BLOCK];
         let mut numbered = None;
-        if columns.seq_no.document_bounds(block).0.is_some_and(overlaps) {
-            numbered = Some(columns.seq_no.read_documents(block, &mut seq_nos));
+        if column.document_bounds(block).0.is_some_and(overlaps) {
+            numbered = Some(column.read_documents(block, &mut seq_nos));
         }
-        columns.seq_no.check_store().map_err(failed)?;
+        column.check_store().map_err(failed)?;
         let Some(numbered) = numbered else { return Ok(()) };
 
         // Nested documents have no version of their own.
         let segment = self.searcher.segment_reader(first.segment_ord);
-        for at in set_bits(&columns.version.present(block)) {
+        let versions = self.operation_column(first.segment_ord, self.schema.version())?;
+        for at in set_bits(&versions.present(block)) {
             let doc = first.doc_id + at as DocId;
             if segment.is_deleted(doc) {
                 continue;

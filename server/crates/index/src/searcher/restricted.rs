@@ -65,12 +65,12 @@ impl ShardSearcher {
             return Err(Error::ShardNotReady { reason: "the files of a segment could not be held open".to_owned() });
         }
         let bytes = |searcher: &ShardSearcher| {
-            // Each document has a bit in the file of deletions, and one in `LiveDocs`.
-            searcher.documents() as usize / 4
+            // Each document has a bit in the file of deletions.
+            searcher.documents() as usize / 8
                 + searcher.views.len() * BYTES_PER_SEGMENT
                 + searcher.schema.tantivy().num_fields() * BYTES_PER_FIELD
         };
-        let restricted = self.restrictions.get_version(key, second, bytes, || self.build_restricted(shown()?))?;
+        let restricted = self.own_cache.get_version(key, second, bytes, || self.build_restricted(shown()?))?;
         // The name of the index differs for searches from other clusters.
         Ok(ShardSearcher {
             shard: self.shard.clone(),
@@ -106,13 +106,15 @@ impl ShardSearcher {
             restricted.schema = Arc::new(schema);
         }
         let searcher = reopen(&self.searcher, &self.views, &shown.live, &opened_schema).map_err(failed)?;
-        let counts = shown.hides_documents.then(|| Arc::new(VisibleCounts::new(searcher.clone(), Arc::clone(&restricted.views))));
+        let counts = shown
+            .hides_documents
+            .then(|| Arc::new(VisibleCounts::new(searcher.clone(), Arc::clone(&restricted.views), &self.caches.others)));
         Ok(ShardSearcher {
             opened: self.views.iter().map(|_| Opened::default()).collect(),
             number: SEARCHERS.fetch_add(1, Ordering::Relaxed),
             restricted: Some(Arc::new(Restricted { fields: shown.fields.map(|(rules, _)| rules), counts })),
-            restrictions: Arc::default(),
-            across_segments: Arc::default(),
+            own_cache: self.caches.others.cache(),
+            across_segments: self.caches.others.cache(),
             searcher,
             ..restricted
         })

@@ -9,7 +9,7 @@ use crate::inverted::InvertedIndex;
 use std::io;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_common::cache::Cache;
+use tandem_common::cache::{Cache, CacheGroup};
 use tantivy::postings::TermInfo;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, Searcher, SegmentReader, Term};
@@ -39,13 +39,13 @@ pub struct VisibleCounts {
     searcher: Searcher,
     views: Arc<[Arc<SegmentView>]>,
     /// By term.
-    frequencies: Cache,
-    sums: Cache,
+    frequencies: Arc<Cache>,
+    sums: Arc<Cache>,
 }
 
 impl VisibleCounts {
-    pub(super) fn new(searcher: Searcher, views: Arc<[Arc<SegmentView>]>) -> Self {
-        VisibleCounts { searcher, views, frequencies: Cache::default(), sums: Cache::default() }
+    pub(super) fn new(searcher: Searcher, views: Arc<[Arc<SegmentView>]>, group: &CacheGroup) -> Self {
+        VisibleCounts { searcher, views, frequencies: group.cache(), sums: group.cache() }
     }
 
     /// Returns the number of visible documents with a term.

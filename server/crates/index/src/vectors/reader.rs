@@ -10,8 +10,8 @@ use super::usage::GRAPH_SEARCHES;
 use crate::verified::LazyBytes;
 use std::borrow::Cow;
 use std::io;
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicU32;
+use std::sync::{Arc, OnceLock};
 use tandem_common::budget;
 use tandem_mapping::field_types::SpaceType;
 use tantivy::directory::error::OpenReadError;
@@ -33,7 +33,7 @@ pub struct SegmentVectors {
     pub(super) info: FieldInfo,
     rows: LazyBytes,
     docs: OwnedBytes,
-    codes: Option<(Quantizer, LazyBytes)>,
+    codes: Option<(Arc<Quantizer>, LazyBytes)>,
     graph: Option<LazyBytes>,
     /// See [`Points::squared_norms`]. They are in no file, so segments of every format have them.
     squared_norms: OnceLock<Box<[AtomicU32]>>,
@@ -131,11 +131,32 @@ impl SegmentVectors {
         Items::new(&self.rows).get(ordinal, self.info.row_bytes())
     }
 
+    /// Returns how many squared norms searches keep.
+    fn norms(&self) -> usize {
+        let keeps_norms = self.info.space == SpaceType::Cosine && self.info.encoding != Encoding::Bytes && !self.is_quantized();
+        if keeps_norms { self.docs().len() } else { 0 }
+    }
+
+    /// Returns the memory that the norms take from the first search on.
+    pub(crate) fn norms_bytes(&self) -> usize {
+        self.norms() * size_of::<AtomicU32>()
+    }
+
+    /// Returns another reader of the same bytes, which has no norms yet.
+    pub(crate) fn without_norms(&self) -> Self {
+        let Self { info, rows, docs, codes, graph, squared_norms: _ } = self;
+        Self {
+            info: *info,
+            rows: rows.clone(),
+            docs: docs.clone(),
+            codes: codes.clone(),
+            graph: graph.clone(),
+            squared_norms: OnceLock::new(),
+        }
+    }
+
     pub(super) fn points(&self) -> Points<'_> {
-        let squared_norms = self.squared_norms.get_or_init(|| {
-            let keeps_norms = self.info.space == SpaceType::Cosine && self.info.encoding != Encoding::Bytes && !self.is_quantized();
-            if keeps_norms { self.docs().iter().map(|_| AtomicU32::new(0)).collect() } else { Box::default() }
-        });
+        let squared_norms = self.squared_norms.get_or_init(|| (0..self.norms()).map(|_| AtomicU32::new(0)).collect());
         let codes = self.codes.as_ref().map(|(quantizer, bytes)| Codes::new(quantizer, Items::new(bytes)));
         Points { info: self.info, rows: Items::new(&self.rows), codes, squared_norms }
     }
@@ -191,10 +212,10 @@ impl SegmentVectors {
     }
 }
 
-fn read_codes(info: FieldInfo, section: &LazyBytes, count: usize) -> io::Result<Option<(Quantizer, LazyBytes)>> {
+fn read_codes(info: FieldInfo, section: &LazyBytes, count: usize) -> io::Result<Option<(Arc<Quantizer>, LazyBytes)>> {
     let Some(quantization) = info.quantization().filter(|_| section.len() >= info.row_bytes()) else { return Ok(None) };
     let centroid: &[f32] = bytemuck::cast_slice(section.read(0..info.row_bytes())?);
     let quantizer = Quantizer::new(info.space, quantization, centroid.to_vec());
     let codes = section.slice(info.row_bytes()..section.len());
-    Ok((codes.len() == count * quantizer.code_bytes()).then_some((quantizer, codes)))
+    Ok((codes.len() == count * quantizer.code_bytes()).then_some((Arc::new(quantizer), codes)))
 }

@@ -73,7 +73,7 @@ impl Ips {
                 let next = self.known.len() as u32;
                 let index = *self.known.entry(*value).or_insert(next);
                 if index == next {
-                    new.push(addresses.compact_to_u128(u32::try_from(*value).map_err(|_| Error::internal("an address has no number"))?));
+                    new.push(addresses.address_of(u32::try_from(*value).map_err(|_| Error::internal("an address has no number"))?));
                 }
                 *value = u64::from(index);
             }

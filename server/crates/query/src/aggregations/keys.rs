@@ -279,7 +279,7 @@ impl Keys {
                 for code in codes {
                     let Some(word) = seen.get_mut(code as usize / 64).filter(|word| **word >> (code % 64) & 1 == 0) else { continue };
                     *word |= 1 << (code % 64);
-                    take(murmur3(&addresses.compact_to_u128(code as u32).to_be_bytes()));
+                    take(murmur3(&addresses.address_of(code as u32).to_be_bytes()));
                 }
             }
             Source::Long(_) | Source::Unsigned(_) | Source::Double(_) => {

@@ -112,7 +112,7 @@ impl<'s> DocValueField<'s> {
             }
             FieldType::Ip => {
                 let column = segment_context.view.numbers(segment_context.segment, path)?;
-                let address = |code| Some(Ipv6Addr::from_bits(column.as_ref()?.addresses()?.compact_to_u128(u32::try_from(code).ok()?)));
+                let address = |code| Some(Ipv6Addr::from_bits(column.as_ref()?.addresses()?.address_of(u32::try_from(code).ok()?)));
                 numbers(segment_context, path, doc)?.into_iter().filter_map(address).map(|address| print_ip(address).into()).collect()
             }
             _ if has_words(leaf) => words(segment_context, leaf, doc)?,

@@ -4,6 +4,7 @@ use super::matcher::{Matcher, NO_BLOCK, count, is_empty};
 use super::{Filter, Order, SegmentContext};
 use crate::deadline::Deadline;
 use std::ops::Range;
+use std::sync::Arc;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits, LiveDocs, first_bits};
 
@@ -66,7 +67,7 @@ pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in:
 /// The matching documents of one segment.
 pub(crate) struct Matches<'s> {
     matcher: Box<dyn Matcher + 's>,
-    live_docs: Option<&'s LiveDocs>,
+    live_docs: Option<Arc<LiveDocs>>,
     deleted: u32,
     documents: u32,
     /// The blocks before `counted_end` that have a match, in order, as `count` has found them.
@@ -134,7 +135,7 @@ impl<'s> Matches<'s> {
             return Ok(bits);
         }
         self.matcher.keep(block, &mut bits)?;
-        if let Some(live_docs) = self.live_docs {
+        if let Some(live_docs) = &self.live_docs {
             live_docs.keep(block, &mut bits);
         }
         Ok(bits)

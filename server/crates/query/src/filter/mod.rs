@@ -406,10 +406,7 @@ impl Filter {
                         OrdinalLookup::Before(behind) => behind.checked_sub(1).map(|last| (first, last)),
                     };
                     match codes.filter(|(first, last)| first <= last) {
-                        Some((first, last)) => Ok(match column.find_between(first, last) {
-                            Some(blocks) => Box::new(Found::new(blocks)),
-                            None => Box::new(InColumn::new(column, (first, last), documents)),
-                        }),
+                        Some(codes) => Ok(Box::new(InColumn::new(column, codes, documents))),
                         None => same(false),
                     }
                 }

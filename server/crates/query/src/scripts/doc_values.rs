@@ -195,7 +195,7 @@ impl DocValues {
                     Source::Multiple(column) => column,
                     _ => return None,
                 };
-                print_ip(Ipv6Addr::from_bits(column.addresses()?.compact_to_u128(code as u32))).into()
+                print_ip(Ipv6Addr::from_bits(column.addresses()?.address_of(code as u32))).into()
             }
         })
     }

@@ -84,7 +84,7 @@ pub(crate) fn spot_of(texts: Option<&TextColumn>, text: &str) -> Result<OrdinalL
 /// Looks an IP address up among the values of a column.
 pub(crate) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) -> OrdinalLookup {
     let Some(addresses) = column.and_then(NumberColumn::addresses) else { return OrdinalLookup::Before(0) };
-    match addresses.u128_to_next_compact(address.to_bits()) {
+    match addresses.code_of(address.to_bits()) {
         CompactHit::Exact(code) => OrdinalLookup::At(code.into()),
         CompactHit::Next(code) => OrdinalLookup::Before(code.into()),
         CompactHit::AfterLast => OrdinalLookup::Before(u64::from(u32::MAX) + 1),

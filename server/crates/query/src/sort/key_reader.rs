@@ -259,7 +259,7 @@ impl KeyReader {
             KeyReader::Ip { column, mode, .. } => {
                 let address = column.as_ref().and_then(|column| {
                     let code = pick_end(values(column, docs), *mode)?;
-                    Some(column.addresses()?.compact_to_u128(u32::try_from(code).ok()?))
+                    Some(column.addresses()?.address_of(u32::try_from(code).ok()?))
                 });
                 address.map_or(SortValue::Null, |bits| SortValue::Ip(Ipv6Addr::from_bits(bits)))
             }

@@ -54,7 +54,7 @@ pub(super) const CACHES: [Statistic; 5] = [
     stat("completion.size", &["cs", "completionSize"], "size of completion", |stats| Cell::Bytes(stats.completion.values().sum())),
     stat("fielddata.memory_size", &["fm", "fielddataMemory"], "used fielddata cache", |stats| Cell::Bytes(stats.field_data.values().sum())),
     stat("fielddata.evictions", &["fe", "fielddataEvictions"], "fielddata evictions", no_count),
-    stat("query_cache.memory_size", &["qcm", "queryCacheMemory"], "used query cache", no_bytes),
+    stat("query_cache.memory_size", &["qcm", "queryCacheMemory"], "used query cache", |stats| Cell::Bytes(stats.segment_memory.filters)),
     stat("query_cache.evictions", &["qce", "queryCacheEvictions"], "query cache evictions", no_count),
 ];
 
@@ -187,7 +187,9 @@ pub(super) const POINTS_OF_SHARD: [Statistic; 4] = [
 /// Segments.
 pub(super) const SEGMENTS: [Statistic; 5] = [
     stat("segments.count", &["sc", "segmentsCount"], "number of segments", |stats| count(stats.segments)),
-    stat("segments.memory", &["sm", "segmentsMemory"], "memory used by segments", no_bytes),
+    stat("segments.memory", &["sm", "segmentsMemory"], "memory used by segments", |stats| {
+        Cell::Bytes(stats.segment_memory.without_filters())
+    }),
     stat("segments.index_writer_memory", &["siwm", "segmentsIndexWriterMemory"], "memory used by index writer", no_bytes),
     stat("segments.version_map_memory", &["svmm", "segmentsVersionMapMemory"], "memory used by version map", no_bytes),
     stat(

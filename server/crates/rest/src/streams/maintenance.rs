@@ -68,10 +68,13 @@ async fn scale(app: App, call: Call) -> Result<Response> {
 async fn clear(app: App, call: Call) -> Result<Response> {
     let (request, field_data) = (call.params.bool("request", false)?, call.params.bool("fielddata", false)?);
     let fields = call.params.list("fields");
-    // There is no query cache and no file cache, but naming one still keeps the other caches from being cleared.
-    let others = call.params.bool("query", false)? | call.params.bool("file", false)?;
-    let none_named = !(request || field_data || others);
-    let caches = Caches { request: request || (none_named && fields.is_empty()), field_data: (field_data || none_named).then_some(fields) };
+    let query = call.params.bool("query", false)?;
+    // There is no file cache, but naming it still keeps the other caches from being cleared.
+    let file = call.params.bool("file", false)?;
+    let none_named = !(request || field_data || query || file);
+    let all = none_named && fields.is_empty();
+    let caches =
+        Caches { request: request || all, field_data: (field_data || none_named).then_some(fields), filters: query || all, segments: all };
     let shards = clear_cache::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, caches).await?;
     Response::broadcast(&shards)
 }

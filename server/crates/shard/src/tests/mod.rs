@@ -20,6 +20,7 @@ mod race;
 mod retries;
 mod rig;
 mod schema_growth;
+mod segment_memory;
 mod set_aside;
 mod streams;
 mod truncation;

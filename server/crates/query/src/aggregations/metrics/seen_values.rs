@@ -103,7 +103,7 @@ impl<'s> SeenValues<'s> {
         match (self.kind, self.column.addresses()) {
             (RawValues::Terms, _) => return self.hash_terms(take),
             (RawValues::Addresses, Some(addresses)) => {
-                self.each(|value| murmur3(&addresses.compact_to_u128(value as u32).to_be_bytes()), take);
+                self.each(|value| murmur3(&addresses.address_of(value as u32).to_be_bytes()), take);
             }
             _ => self.each(|value| mix64(tantivy::u64_to_i64(value) as u64), take),
         }

@@ -51,7 +51,7 @@ impl MetricsJson {
             refresh: has("refresh").then(|| RefreshJson::of(stats)),
             flush: has("flush").then(|| FlushJson::of(stats)),
             warmer: has("warmer").then(WarmerJson::default),
-            query_cache: has("query_cache").then(QueryCacheJson::default),
+            query_cache: has("query_cache").then(|| QueryCacheJson::of(stats)),
             fielddata: has("fielddata").then(|| FielddataJson::of(&stats.field_data, &asked.fielddata_fields)),
             completion: has("completion").then(|| CompletionJson::of(&stats.completion, &asked.completion_fields)),
             segments: has("segments").then(|| SegmentTotalsJson::of(stats)),
@@ -311,6 +311,12 @@ pub(crate) struct QueryCacheJson {
     evictions: u64,
 }
 
+impl QueryCacheJson {
+    fn of(stats: &ShardStats) -> Self {
+        Self { memory_size_in_bytes: stats.segment_memory.filters, ..Self::default() }
+    }
+}
+
 #[response]
 pub(crate) struct FielddataJson {
     memory_size_in_bytes: u64,
@@ -378,7 +384,16 @@ pub(crate) struct SegmentTotalsJson {
 
 impl SegmentTotalsJson {
     fn of(stats: &ShardStats) -> Self {
-        Self { count: stats.segments, max_unsafe_auto_id_timestamp: -1, ..Self::default() }
+        let memory = stats.segment_memory;
+        Self {
+            count: stats.segments,
+            memory_in_bytes: memory.without_filters(),
+            terms_memory_in_bytes: memory.id_filters,
+            stored_fields_memory_in_bytes: memory.stored_blocks,
+            doc_values_memory_in_bytes: memory.columns,
+            max_unsafe_auto_id_timestamp: -1,
+            ..Self::default()
+        }
     }
 }
 
