@@ -14,6 +14,7 @@ pub mod columns;
 pub mod derived_source;
 pub mod doc_store;
 pub mod field_data;
+pub mod id_filter;
 pub mod index_document;
 pub mod inverted;
 pub mod norms;

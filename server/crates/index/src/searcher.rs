@@ -170,7 +170,7 @@ impl ShardSearcher {
         Some(live_docs)
     }
 
-    fn ids(&self, ord: usize) -> Result<&InvertedIndex> {
+    pub(crate) fn ids(&self, ord: usize) -> Result<&Arc<InvertedIndex>> {
         let opened = &self.opened[ord].ids;
         if let Some(ids) = opened.get() {
             return Ok(ids);
@@ -181,7 +181,18 @@ impl ShardSearcher {
 
     /// Looks up the live document with this id. Blocks if the pages are not in memory.
     pub fn find(&self, id: &str) -> Result<Option<Found>> {
-        for (ord, segment) in self.searcher.segment_readers().iter().enumerate() {
+        self.find_where(id, |ord| self.views[ord].id_filter().is_none_or(|filter| filter.may_have(id)))
+    }
+
+    /// As [`Self::find`] for each id, but asks the cache for the filters of the segments only once.
+    pub fn find_all(&self, ids: &[String]) -> Result<Vec<Option<Found>>> {
+        let filters: Vec<_> = self.views.iter().map(|view| view.id_filter()).collect();
+        ids.iter().map(|id| self.find_where(id, |ord| filters[ord].as_ref().is_none_or(|filter| filter.may_have(id)))).collect()
+    }
+
+    /// Looks an id up in the segments whose ordinals `may_have_id` accepts.
+    fn find_where(&self, id: &str, may_have_id: impl Fn(usize) -> bool) -> Result<Option<Found>> {
+        for (ord, segment) in self.searcher.segment_readers().iter().enumerate().filter(|(ord, _)| may_have_id(*ord)) {
             let ids = self.ids(ord)?;
             let Some(info) = ids.get(id.as_bytes()).map_err(failed)? else { continue };
             let mut postings = ids.read_postings_from_terminfo(&info, IndexRecordOption::Basic).map_err(failed)?;

@@ -208,6 +208,8 @@ struct Work {
     /// Whether a flush started by the indexing loop is running.
     flushing: AtomicBool,
     flush_pause: retry_pause::RetryPause,
+    /// Whether the task that builds filters of ids is running.
+    building_id_filters: AtomicBool,
     /// The times of the last write, search, refresh and sync, and the duration of that refresh.
     times: Mutex<Times>,
     /// Shared by the write requests in flight; see [`IndexShard::write_permit`].
@@ -246,6 +248,7 @@ impl Work {
             merge_turn: tokio::sync::Mutex::default(),
             flushing: AtomicBool::new(false),
             flush_pause: retry_pause::RetryPause::new(),
+            building_id_filters: AtomicBool::new(false),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
             permits: Arc::default(),
             kept_history: Mutex::default(),

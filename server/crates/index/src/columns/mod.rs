@@ -46,6 +46,7 @@ pub use texts::TextColumn;
 
 use super::caches::ShardCaches;
 use super::doc_store::DocStore;
+use super::id_filter::IdFilterSlot;
 use super::inverted::{InvertedIndex, InvertedIndices};
 use super::schema::name_among;
 use super::vectors::{SegmentVectors, VectorLookup, usage};
@@ -88,6 +89,7 @@ pub struct SegmentView {
     caches: Arc<ShardCaches>,
     columns: OpenColumns,
     inverted: InvertedIndices,
+    pub(crate) id_filter: IdFilterSlot,
     runs: OnceLock<Option<Box<[Run]>>>,
     vectors: Mutex<Option<OpenVectors>>,
     pub(crate) vector_lookup: OnceLock<VectorLookup>,
@@ -118,6 +120,7 @@ impl SegmentView {
             caches: Arc::clone(caches),
             columns: OpenColumns::new(caches.columns.cache()),
             inverted: InvertedIndices::default(),
+            id_filter: IdFilterSlot::new(caches.id_filters.cache()),
             runs: OnceLock::new(),
             vectors: Mutex::default(),
             vector_lookup: OnceLock::new(),

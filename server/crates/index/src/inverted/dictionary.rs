@@ -7,6 +7,7 @@ use super::TermVisitor;
 use crate::columns::bits_at;
 use crate::verified::LazyBytes;
 use std::io;
+use std::ops::ControlFlow;
 use tantivy::directory::OwnedBytes;
 use tantivy::postings::TermInfo;
 use tantivy_fst::Automaton;
@@ -95,8 +96,19 @@ impl LazyDictionary {
         if node.is_final() { self.entry(ordinal + node.final_output().value()).map(Some) } else { Ok(None) }
     }
 
-    /// See [`super::InvertedIndex::search`]. It reads no node from which the automaton cannot reach a match.
+    /// See [`super::InvertedIndex::search`].
     pub(super) fn search<A: Automaton>(&self, automaton: &A, from: &[u8], visit: &mut TermVisitor<'_>) -> io::Result<()> {
+        self.walk(automaton, from, |term, ordinal| visit(term, &self.entry(ordinal)?))
+    }
+
+    /// As [`Self::search`], with the ordinal of each term instead of its entry. It reads no node from which the automaton cannot reach a
+    /// match.
+    pub(super) fn walk<A: Automaton>(
+        &self,
+        automaton: &A,
+        from: &[u8],
+        mut visit: impl FnMut(&[u8], u64) -> io::Result<ControlFlow<()>>,
+    ) -> io::Result<()> {
         let mut term = Vec::new();
         let mut path = Vec::new();
         let mut entered = Some((self.root, 0, automaton.start(), true));
@@ -105,7 +117,7 @@ impl LazyDictionary {
                 let node = self.node(address)?;
                 let is_in_range = !is_on_bound || term.len() >= from.len();
                 let is_match = is_in_range && node.is_final() && automaton.is_match(&state);
-                if is_match && visit(&term, &self.entry(ordinal + node.final_output().value())?)?.is_break() {
+                if is_match && visit(&term, ordinal + node.final_output().value())?.is_break() {
                     return Ok(());
                 }
                 path.push(Frame { node, next_transition: 0, ordinal, state, is_on_bound });

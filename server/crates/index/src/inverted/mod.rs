@@ -27,6 +27,7 @@ use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::termdict::TermDictionary;
 use tantivy::{HasLen as _, Index, IndexSettings, InvertedIndexReader, SegmentReader, Term};
 use tantivy_fst::Automaton;
+use tantivy_fst::automaton::AlwaysMatch;
 
 /// A lookup touches most of a dictionary of up to this size, so tantivy's reader is used.
 const SMALL_DICTIONARY_BYTES: usize = 2 * BLOCK_BYTES;
@@ -159,6 +160,14 @@ impl InvertedIndex {
         let mut stream = self.reader.terms().search(automaton).ge(from).into_stream()?;
         while stream.advance() && visit(stream.key(), stream.value())?.is_continue() {}
         Ok(())
+    }
+
+    /// Visits in order all terms from `from` on. In a large dictionary it does not read their entries.
+    pub(crate) fn visit_terms(&self, from: &[u8], mut visit: impl FnMut(&[u8]) -> ControlFlow<()>) -> io::Result<()> {
+        match &self.lazy {
+            Some((dictionary, _)) => dictionary.walk(&AlwaysMatch, from, |term, _| Ok(visit(term))),
+            None => self.search(&AlwaysMatch, from, &mut |term, _| Ok(visit(term))),
+        }
     }
 
     /// Verifies the whole dictionary, and returns it.

@@ -57,9 +57,12 @@ impl Removal {
         };
         let mut documents = Vec::new();
         let Removal { ids, roots, operations } = self;
+        // Nested documents are in the segment of their root, so the filter of ids rules them out too.
+        let filter = view.id_filter();
+        let ids: Vec<&str> = ids.iter().map(AsRef::as_ref).filter(|id| filter.as_ref().is_none_or(|filter| filter.may_have(id))).collect();
         if let Some(nested) = schema.nested() {
-            with_terms(segment, &view, nested.root, ids, &mut documents)?;
-            with_terms(segment, &view, nested.root, roots, &mut documents)?;
+            with_terms(segment, &view, nested.root, &ids, &mut documents)?;
+            with_terms(segment, &view, nested.root, &Vec::from_iter(roots.iter().map(AsRef::as_ref)), &mut documents)?;
         }
         if !documents.is_empty() {
             // Before format 11 this field also took the values of a leaf named `_root`. A nested document has no sequence number.
@@ -67,7 +70,7 @@ impl Removal {
             documents.retain(|doc| seq_nos.count(*doc) == 0);
             seq_nos.check_store()?;
         }
-        with_terms(segment, &view, schema.id(), ids, &mut documents)?;
+        with_terms(segment, &view, schema.id(), &ids, &mut documents)?;
         if !operations.is_empty() {
             with_operations(&*seq_nos()?, segment.max_doc(), operations, &mut documents)?;
         }
@@ -79,7 +82,7 @@ fn with_terms(
     segment: &SegmentReader,
     view: &SegmentView,
     field: Field,
-    texts: &[Box<str>],
+    texts: &[&str],
     documents: &mut Vec<DocId>,
 ) -> tantivy::Result<()> {
     if texts.is_empty() {

@@ -27,7 +27,7 @@ impl Inner {
     }
 
     /// Checks and queues operations that were sequenced elsewhere. Returns the last of them.
-    fn sequence_replicated(&self, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
+    fn sequence_replicated(self: &Arc<Self>, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
         let mut sequencer = self.sequencer.lock();
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
@@ -48,7 +48,11 @@ impl Inner {
     }
 
     /// Checks and queues operations that were sequenced elsewhere, all or none. Returns the last of them.
-    pub(crate) fn take_logged(&self, sequencer: &mut Sequencer, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
+    pub(crate) fn take_logged(
+        self: &Arc<Self>,
+        sequencer: &mut Sequencer,
+        operations: Vec<LoggedOperation>,
+    ) -> Result<Option<(SeqNo, PrimaryTerm)>> {
         let mut last = None;
         let mut end = sequencer.last;
         let mut end_term = self.log.op_term_at(end);
@@ -83,6 +87,8 @@ impl Inner {
         }
         // Everything is checked; from here on nothing fails.
         let logged = detach(logged);
+        // The index looks these up in every segment, to remove their older versions.
+        self.count_id_lookups(logged.iter().filter(|operation| !operation.fresh).count());
         if let Some(first) = logged.first() {
             if sequencer.ceiling.is_some() || sequencer.held_from.is_some() {
                 sequencer.held_from.get_or_insert(first.seq_no);

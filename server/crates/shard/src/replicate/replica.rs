@@ -97,7 +97,7 @@ impl Inner {
     }
 
     fn sequence_as_replica(
-        &self,
+        self: &Arc<Self>,
         primary_term: PrimaryTerm,
         previous: SeqNo,
         operations: Vec<LoggedOperation>,

@@ -9,6 +9,7 @@ mod crash;
 mod damage;
 mod follower;
 mod history;
+mod id_filters;
 mod idle;
 mod incoming;
 mod lookups;

@@ -2,5 +2,6 @@
 
 pub(crate) mod async_durability;
 mod group_commit;
+mod id_filters;
 pub(crate) mod operation_ids;
 pub(crate) mod sequencer;

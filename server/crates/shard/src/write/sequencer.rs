@@ -19,6 +19,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking, planted};
 use tandem_index::derived_source::round_vectors;
+use tandem_index::searcher::Found;
 use tandem_mapping::{ParseMode, ParsedDocument};
 
 /// The longest time that a throttled write waits.
@@ -133,6 +134,15 @@ enum Present {
     Missing,
     /// The last operation on the document.
     Known(Version),
+}
+
+impl From<Option<Found>> for Present {
+    fn from(found: Option<Found>) -> Self {
+        match found {
+            Some(found) => Present::Known(Version { seq_no: found.seq_no, op_term: found.op_term, version: found.version, deleted: false }),
+            None => Present::Missing,
+        }
+    }
 }
 
 /// The version and outcome of an accepted write.
@@ -256,13 +266,6 @@ impl Inner {
         .await
     }
 
-    fn look_up_one(searcher: &tandem_index::searcher::ShardSearcher, id: &str) -> Result<Present> {
-        Ok(match searcher.find(id)? {
-            Some(found) => Present::Known(Version { seq_no: found.seq_no, op_term: found.op_term, version: found.version, deleted: false }),
-            None => Present::Missing,
-        })
-    }
-
     async fn look_up(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Lookups> {
         // Load the searcher before reading the version map, so that entries pruned later are detected by their newer checkpoint.
         let searcher = self.searcher.load_full();
@@ -271,13 +274,10 @@ impl Inner {
         if ids.is_empty() {
             return Ok(Lookups { checkpoint, found: HashMap::new() });
         }
+        self.count_id_lookups(ids.len());
         blocking::run(move || {
-            let mut found = HashMap::with_capacity(ids.len());
-            for id in ids {
-                let present = Self::look_up_one(&searcher, &id)?;
-                found.insert(id, present);
-            }
-            Ok(Lookups { checkpoint, found })
+            let present = searcher.find_all(&ids)?.into_iter().map(Present::from);
+            Ok(Lookups { checkpoint, found: ids.into_iter().zip(present).collect() })
         })
         .await
     }
@@ -386,8 +386,8 @@ impl Inner {
                 Some(version) => Present::Known(version),
                 None if sequencer.is_new(&operation) => Present::Missing,
                 None => match &fresh {
-                    Some(searcher) => match Self::look_up_one(searcher, id) {
-                        Ok(present) => present,
+                    Some(searcher) => match searcher.find(id) {
+                        Ok(found) => found.into(),
                         // Earlier operations have their sequence numbers, so they must still reach the translog.
                         Err(error) => {
                             batch.results.push(Err(error));
