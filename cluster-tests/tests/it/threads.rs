@@ -27,7 +27,7 @@ fn work_on_every_shard(node: &TestNode) {
 #[test]
 #[ignore = "ci"]
 fn threads_do_not_grow_with_the_number_of_shards() {
-    let node = TestNode::start(NODE, "threads");
+    let node = TestNode::start_with(NODE, "threads", &["node.processors=2.5"]);
     let (process, mut most) = (node.process_id().unwrap(), 0);
     std::thread::scope(|scope| {
         let work = scope.spawn(|| work_on_every_shard(&node));
@@ -36,7 +36,9 @@ fn threads_do_not_grow_with_the_number_of_shards() {
             std::thread::sleep(Duration::from_millis(2));
         }
     });
-    let processors = std::thread::available_parallelism().unwrap().get().max(2);
-    // The figures of docs/operate/cluster.md: 66 on two processors, and 14 that are ending.
-    assert!(most <= 40 + 13 * processors + 2 * (2 * processors + 3), "{most} threads on {processors} processors");
+    let os = node.must(200, "GET", "/_nodes/os", None)["nodes"].as_object().unwrap().values().next().unwrap()["os"].clone();
+    assert_eq!(os["allocated_processors"], 3);
+    assert_eq!(os["available_processors"], std::thread::available_parallelism().unwrap().get());
+    // The figure of docs/operate/cluster.md, and some threads that are ending.
+    assert!(most <= 34 + 10 * 3 + 6, "{most} threads");
 }

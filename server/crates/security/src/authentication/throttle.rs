@@ -62,7 +62,7 @@ pub(super) struct Turn {
 
 impl Throttle {
     pub(super) fn new(pause_max: Duration) -> Self {
-        let half_of_cores = tandem_common::blocking::allocated_processors() / 2;
+        let half_of_cores = blocking::allocated_processors() / 2;
         Self {
             sources: Mutex::new(LruCache::sparse(ENTRIES_MAX)),
             hashing: Arc::new(Semaphore::new(half_of_cores.clamp(1, HASHING_MAX))),

@@ -1,7 +1,7 @@
 //! Merges that fail, are abandoned, or would overflow a column.
 
 use super::*;
-use tandem_common::env::disk::condition::DiskCondition;
+use tandem_common::env::disk::DiskCondition;
 
 /// Returns a shard with one segment that tantivy cannot merge: its column `n` has a fraction, and the schema says integers.
 async fn unmergeable(store: &TestStore) -> Arc<IndexShard> {
