@@ -293,8 +293,8 @@ impl MergeCounts {
 
     /// Waits for the turn of a write of this size, if writes are limited. At `limit` the write goes ahead anyway.
     pub(crate) async fn admit_write(&self, bytes: impl FnOnce() -> usize, limit: clock::Instant) {
-        if self.write_rate().is_some() {
-            clock::timeout(limit.saturating_duration_since(clock::now()), self.writes.admit(bytes() as u64)).await;
+        if let Some(bytes) = self.write_rate().map(|_| bytes()).filter(|bytes| *bytes > 0) {
+            clock::timeout(limit.saturating_duration_since(clock::now()), self.writes.admit(bytes as u64)).await;
         }
     }
 

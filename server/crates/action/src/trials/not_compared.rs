@@ -28,7 +28,7 @@ const NOT_COMPARED: &[&str] = &[
     "cluster.fault_detection.* cluster.no_cluster_manager_block node.shutdown.* indices.recovery.max_bytes_per_sec indices.scrub.*",
     "indices.memory.index_buffer_size http.cors.max-age reindex.remote.retry.initial_backoff *.index_state_management.*_interval",
     "plugins.security.cache.ttl_minutes plugins.security.sign_in.backoff_max transport.compress cluster.raft.snapshot_entries",
-    "plugins.replication.verify.max_bytes_per_sec",
+    "plugins.replication.verify.max_bytes_per_sec node.processors processors",
     // They tune replication, whose lag and state readiness sees.
     "plugins.replication.follower.index.* plugins.replication.follower.bulk_* plugins.replication.autofollow.*",
     "plugins.replication.replicate.delete_index plugins.replication.keep_deleted plugins.replication.leader.thread_pool.*",

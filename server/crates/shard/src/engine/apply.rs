@@ -93,8 +93,7 @@ impl Engine {
             last = operation.seq_no;
         }
         self.begin()?;
-        // After a failure, this bounds the search for the record that has caused it.
-        self.applied = last;
+        self.attempted = last;
 
         let is_superseded = find_superseded(operations);
         let changes: Vec<_> =
@@ -104,6 +103,7 @@ impl Engine {
         self.fill_lanes(&changes, &mut parsed, helpers)?;
 
         self.unindexable.clear();
+        self.applied = last;
         self.operation_id_max = operations.iter().map(|operation| operation.operation_id).fold(self.operation_id_max, u64::max);
         self.changed();
         if self.lanes.iter().any(Lane::has_written) { self.commit_with(helpers, payload) } else { Ok(()) }

@@ -10,15 +10,18 @@ use tokio::sync::oneshot;
 
 impl Engine {
     /// Starts to merge the committed segments down to `max_segments`. If that is 1, also expunges deletes. The size limit does not apply,
-    /// and merges in the background that have some of the same segments are abandoned. No other force merge may be running.
+    /// and merges in the background that are in its way are abandoned. No other force merge may be running.
     pub(crate) fn begin_force_merge(&self, max_segments: usize) -> Vec<oneshot::Receiver<MergeOutcome>> {
         let segments = &self.segments;
         let merges: Vec<_> = {
             let mut state = segments.state.lock();
             let groups = choose_groups(state.committed.clone(), max_segments.max(1), &mut state.policy.limits);
-            let is_taken = |id: &SegmentId| groups.iter().any(|group| group.contains(id));
+            // Any other merge may hold deleted documents, also those of a segment that has left the commit.
+            let is_taken = |id: &SegmentId| max_segments <= 1 || groups.iter().any(|group| group.contains(id));
             state.merges.extract_if(.., |merge| merge.sources.iter().any(is_taken)).for_each(|merge| merge.io.abandon());
-            groups.iter().map(|group| segments.enlist(&mut state, group, |_| MergeClass::Forced)).collect()
+            let merges = groups.iter().map(|group| segments.enlist(&mut state, group, |_| MergeClass::Forced)).collect();
+            segments.collect_garbage(&state, &[]);
+            merges
         };
 
         let start = |merge| {

@@ -241,6 +241,7 @@ impl State {
     fn write_rate_max(&mut self) -> Option<u64> {
         let (forced, background): (Vec<_>, Vec<_>) = self.merges.iter().partition(|merge| merge.class == MergeClass::Forced);
         if background.is_empty() {
+            self.added_at_once = 1;
             return None;
         }
         let is_forced = |segment: &SegmentMeta| forced.iter().any(|merge| merge.sources.contains(&segment.id()));

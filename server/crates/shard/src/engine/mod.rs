@@ -83,6 +83,8 @@ pub(crate) struct Engine {
     /// The cached per-segment readers, shared by all searchers.
     views: Arc<SegmentViews>,
     applied: SeqNo,
+    /// The end of the last batch, also if that has failed.
+    attempted: SeqNo,
     /// The highest operation id applied.
     operation_id_max: u64,
     /// Whether there are changes since the last commit.
@@ -165,6 +167,7 @@ impl Engine {
             codec: None,
             views: Arc::default(),
             applied: payload.checkpoint,
+            attempted: payload.checkpoint,
             operation_id_max: payload.operation_id_max,
             uncommitted: false,
             unrefreshed: false,
@@ -286,6 +289,11 @@ impl Engine {
     /// The last operation in the index.
     pub(crate) fn applied(&self) -> SeqNo {
         self.applied
+    }
+
+    /// The last operation that can have made indexing fail.
+    pub(crate) fn attempted(&self) -> SeqNo {
+        self.attempted.max(self.applied)
     }
 
     /// Whether there are changes or finished merges since the last refresh.

@@ -42,7 +42,7 @@ pub(super) struct State {
     pub(super) merges: Vec<Arc<Merge>>,
     pub(super) policy: MergePolicy,
     pub(super) writers: Writers,
-    /// How many segments the last commit with documents has added.
+    /// The most segments that one commit has added, since the merges last caught up.
     pub(super) added_at_once: usize,
     pub(super) is_closed: bool,
 }
@@ -91,9 +91,7 @@ impl Segments {
         for segment in &added {
             next.extend(state.with_deletes(&segment.meta, segment.deleted()).map_err(failed)?);
         }
-        if !added.is_empty() {
-            state.added_at_once = added.len();
-        }
+        state.added_at_once = state.added_at_once.max(added.len());
 
         self.publish(&mut state, next, Some(payload.to_text()?))?;
         // A new segment whose documents are all deleted is in no commit.

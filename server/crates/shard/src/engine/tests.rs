@@ -6,7 +6,7 @@ use crate::{LoggedKind, LoggedOperation};
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::time::Duration;
-use tandem_common::env::disk::{Failure, Fault, Kind, TestDisk};
+use tandem_common::env::disk::{DiskCondition, Failure, Fault, Kind, TestDisk};
 use tandem_common::env::fs;
 use tandem_common::hash::murmur3_128;
 use tandem_common::{HistoryId, IndexUuid, PrimaryTerm};
@@ -46,7 +46,7 @@ fn put(source: &Value) -> LoggedKind {
 }
 
 /// Applies operations, each on the document with its id, as one batch on this many threads.
-fn apply_batch(engine: &mut Engine, batch: impl IntoIterator<Item = (String, LoggedKind)>, threads: usize) {
+fn try_batch(engine: &mut Engine, batch: impl IntoIterator<Item = (String, LoggedKind)>, threads: usize) -> Result<()> {
     let operation = |(seq_no, (id, kind))| {
         let (seq_no, op_term, mapping_version) = (SeqNo(seq_no), PrimaryTerm(1), engine.mapping_version());
         Arc::new(LoggedOperation { seq_no, op_term, mapping_version, operation_id: 0, version: 1, id, routing: None, fresh: false, kind })
@@ -54,7 +54,11 @@ fn apply_batch(engine: &mut Engine, batch: impl IntoIterator<Item = (String, Log
     let operations: Vec<_> = (engine.applied().next().0..).zip(batch).map(operation).collect();
     let helpers = engine.helpers(threads - 1);
     assert_eq!(helpers.threads(), threads);
-    engine.apply(&operations, Vec::new(), &helpers, payload).unwrap();
+    engine.apply(&operations, Vec::new(), &helpers, payload)
+}
+
+fn apply_batch(engine: &mut Engine, batch: impl IntoIterator<Item = (String, LoggedKind)>, threads: usize) {
+    try_batch(engine, batch, threads).unwrap();
 }
 
 fn apply(engine: &mut Engine, id: &str, kind: LoggedKind) {
@@ -264,6 +268,35 @@ fn a_force_merge_takes_the_segments_of_a_merge_in_the_background() {
     drop(pause);
     outcome.blocking_recv().unwrap().unwrap();
     assert_eq!((segment_sizes(&mut engine), live(&mut engine)), (vec![17], (0..17).collect()));
+}
+
+#[test]
+fn a_force_merge_with_nothing_to_merge_still_erases_what_another_merge_holds() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut engine = empty_engine(folder.path());
+    let merges = engine.merges();
+    let pause = merges.pause.blocking_lock();
+    start_merge(&mut engine);
+    apply_batch(&mut engine, (2..16).map(|id| (id.to_string(), LoggedKind::Delete)), 1);
+    engine.refresh(payload).unwrap();
+    assert!(force_merge(&engine).is_empty());
+    assert_eq!(files(folder.path()).iter().filter(|name| name.ends_with(".store")).count(), 1);
+    drop(pause);
+    wait_until(|| merges.running() == 0);
+    assert_eq!((segment_sizes(&mut engine), merges.total().count), (vec![2], 1));
+}
+
+#[test]
+fn a_flush_after_a_failed_batch_does_not_claim_its_operations() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut engine = empty_engine(folder.path());
+    add_segment(&mut engine, ["first"]);
+    DiskCondition::Failing.apply_to(folder.path());
+    assert!(try_batch(&mut engine, [("second".to_owned(), put(&json!({})))], 1).is_err());
+    DiskCondition::Healthy.apply_to(folder.path());
+    engine.flush(payload(engine.applied())).unwrap();
+    drop(engine);
+    assert_eq!(reopen(folder.path()).applied(), SeqNo(0));
 }
 
 #[test]

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
 use tandem_common::{Error, Result, SeqNo, ShardId, blocking, units};
-use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
+use tokio::sync::{Notify, Semaphore};
 
 /// The backlog limit of one shard, regardless of the node's limit. Each indexing thread makes a segment of its part of the backlog, so the
 /// limit grows beyond this many processors.
@@ -38,6 +38,9 @@ const NODE_BYTES_MIN: usize = 48 << 20;
 /// That minimum is at most this part of the memory, because open segments take a multiple of the buffer.
 const MINIMUM_PART: u64 = 10;
 
+/// After a restart, the id filters of all shards are due at once. Their builds get one processor of this many.
+const PROCESSORS_PER_ID_FILTER: usize = 4;
+
 /// The node-wide memory budget for unrefreshed operations. Every shard has a clone, so it also carries what else the shards share.
 #[derive(Clone, Debug)]
 pub struct IndexBuffer {
@@ -53,6 +56,7 @@ struct Shared {
     /// Wakes all indexing and group commit loops when memory pressure begins, and throttled writes when the pressure ends.
     changed: Notify,
     deferred_refresh: tokio::sync::Mutex<()>,
+    id_filter_turns: Semaphore,
     writers: Writers,
     events: ShardEvents,
 }
@@ -74,6 +78,7 @@ impl IndexBuffer {
                 shards: AtomicUsize::new(0),
                 changed: Notify::new(),
                 deferred_refresh: tokio::sync::Mutex::default(),
+                id_filter_turns: Semaphore::new(blocking::processors().div_ceil(PROCESSORS_PER_ID_FILTER)),
                 writers: Writers::new(bytes_max),
                 events: ShardEvents::default(),
             }),
@@ -105,6 +110,10 @@ impl IndexBuffer {
 
     pub(crate) fn writers(&self) -> &Writers {
         &self.shared.writers
+    }
+
+    pub(crate) fn id_filter_turns(&self) -> &Semaphore {
+        &self.shared.id_filter_turns
     }
 
     fn used(&self) -> usize {

@@ -33,9 +33,9 @@ impl Inner {
         self.work.screens.load(Ordering::Acquire)
     }
 
-    /// Whether an uncommitted record, or the one that was being applied, cannot be indexed.
+    /// Whether an uncommitted record, or one that was being applied, cannot be indexed.
     fn has_unindexable(&self, engine: &Engine) -> Result<bool> {
-        let (mut next, last) = (engine.committed()?.next(), engine.applied().next().min(self.global()));
+        let (mut next, last) = (engine.committed()?.next(), engine.attempted().min(self.global()));
         while next <= last {
             let operations = self.log.read(next, last, APPLY_STEP_BYTES)?;
             let Some(end) = operations.last() else { break };

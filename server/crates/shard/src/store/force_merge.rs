@@ -43,7 +43,13 @@ impl Inner {
         // As in Lucene, the segments that are written meanwhile stay. Otherwise steady writes would keep this going.
         let mut failure = None;
         for outcome in self.with_engine(move |_, engine| Ok(engine.begin_force_merge(max_segments))).await? {
-            failure = failure.or(outcome.await.unwrap_or(Err(MergeFailure::Abandoned)).err());
+            // A merge that waits for a thread would learn of the end of its shard only when it gets one.
+            let outcome = tokio::select! {
+                biased;
+                outcome = outcome => outcome.unwrap_or(Err(MergeFailure::Abandoned)),
+                () = self.until_stopped() => Err(MergeFailure::Abandoned),
+            };
+            failure = failure.or(outcome.err());
         }
         self.check()?;
         self.with_engine(Inner::refresh).await?;
@@ -55,6 +61,17 @@ impl Inner {
             Some(MergeFailure::NoRoom(error)) => Ok(Err(error)),
             Some(MergeFailure::Content(error)) => Ok(Err(failed(error))),
             Some(MergeFailure::Disk(error)) => Err(failed(error)),
+        }
+    }
+
+    async fn until_stopped(&self) {
+        loop {
+            // It is registered before the check, so that no notification is missed.
+            let news = self.work.news.notified();
+            if self.stopped() {
+                return;
+            }
+            news.await;
         }
     }
 }

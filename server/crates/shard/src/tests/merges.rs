@@ -90,13 +90,17 @@ async fn no_merge_makes_a_column_longer_than_its_limit() {
     assert!(documents.iter().sum::<u32>() == 12 && documents.len() <= 6 && documents.iter().all(|count| *count <= 3), "{documents:?}");
 }
 
+async fn await_running_merge(shard: &IndexShard) {
+    let running = || async { shard.inner.merges.running() };
+    assert_eq!(tandem_common::poll_until(Duration::from_millis(5), Duration::from_secs(60), running, |running| *running == 1).await, 1);
+}
+
 /// Returns the outcome of a force merge of two segments that stands still until `meanwhile` is done.
 async fn force_merge_around(shard: &IndexShard, meanwhile: impl Future<Output = ()>) -> Result<()> {
     add_segments(shard, 2, "{}").await;
     let pause = shard.inner.merges.pause.lock().await;
     let disturb = async {
-        let running = || async { shard.inner.merges.running() };
-        assert_eq!(tandem_common::poll_until(Duration::from_millis(5), Duration::from_secs(60), running, |running| *running == 1).await, 1);
+        await_running_merge(shard).await;
         meanwhile.await;
         drop(pause);
     };
@@ -107,7 +111,14 @@ async fn force_merge_around(shard: &IndexShard, meanwhile: impl Future<Output = 
 async fn a_force_merge_that_closing_abandons_is_no_failure_of_the_shard() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
-    let outcome = force_merge_around(&shard, async { shard.close().await.unwrap() }).await;
+    add_segments(&shard, 2, "{}").await;
+    // The merge stands still for good, as one that waits for a thread may.
+    let _pause = shard.inner.merges.pause.lock().await;
+    let close = async {
+        await_running_merge(&shard).await;
+        shard.close().await.unwrap();
+    };
+    let outcome = clock::timeout(Duration::from_secs(60), async { tokio::join!(shard.force_merge(1), close).0 }).await.unwrap();
     assert_eq!((outcome, shard.failure()), (Err(shard.inner.closed()), None));
 }
 

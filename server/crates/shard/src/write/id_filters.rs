@@ -1,22 +1,10 @@
 //! Builds the [filters of ids](tandem_index::id_filter) that writes have paid for, in a task that no write waits for.
 
 use crate::Inner;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, LazyLock};
 use tandem_common::blocking::{self, Lane};
 use tandem_common::{Result, log};
-use tokio::sync::Semaphore;
-
-/// After a restart, the filters of all shards are due at once. Their builds get one processor of this many.
-const PROCESSORS_PER_BUILD: usize = 4;
-
-static TURNS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(blocking::processors().div_ceil(PROCESSORS_PER_BUILD)));
-
-/// Runs one step of a build. The shards of a node take turns, so a large segment does not hold up the small ones of others.
-async fn in_turn<T: Send + 'static>(step: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
-    let _turn = TURNS.acquire().await;
-    blocking::run_in(Lane::Stores, step).await
-}
 
 impl Inner {
     /// Records that this many ids are looked up in the segments, and starts to build the filters that this makes due.
@@ -43,15 +31,21 @@ impl Inner {
         self.work.building_id_filters.store(false, Ordering::Release);
     }
 
+    /// Runs one step of a build. The shards of a node take turns, so a large segment does not hold up the small ones of others.
+    async fn in_turn<T: Send + 'static>(&self, step: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
+        let _turn = self.buffer.id_filter_turns().acquire().await;
+        blocking::run_in(Lane::Stores, step).await
+    }
+
     /// Builds one filter, unless the shard stops or a merge replaces the segment meanwhile.
     async fn build_id_filter(&self) -> Result<()> {
         let searcher = self.searcher.load_full();
-        let mut unfinished = in_turn(move || searcher.begin_id_filter()).await?;
+        let mut unfinished = self.in_turn(move || searcher.begin_id_filter()).await?;
         while let Some(build) = unfinished {
             if self.stopped() || !build.is_for(&self.searcher.load()) {
                 break;
             }
-            unfinished = in_turn(move || build.step()).await?;
+            unfinished = self.in_turn(move || build.step()).await?;
         }
         Ok(())
     }
