@@ -63,6 +63,7 @@ mod restrictions;
 mod rolling;
 mod scenarios;
 mod set_aside;
+mod shard_sizes;
 mod sign_in;
 mod snapshots;
 mod standby;

@@ -103,6 +103,9 @@ pub struct BeginResponse {
     /// The retention leases as JSON.
     #[prost(bytes = "bytes", tag = "7")]
     pub leases: ::prost::bytes::Bytes,
+    /// The size of the retained translog, if the whole log was asked for. Release 0.12 does not send it.
+    #[prost(uint64, tag = "8")]
+    pub log_bytes: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FileInfo {

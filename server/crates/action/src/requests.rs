@@ -27,6 +27,7 @@ use tandem_proto::shard as wire;
 use tandem_query::SearchSource;
 use tandem_shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 use tandem_state::ClusterState;
+use tandem_state::allocation::sizes::DiskReport;
 
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
@@ -72,6 +73,8 @@ crate::requests! {
     GetNodeStats -> NodeStats, "NodeFigures" => "NodeFigures" { local_stats(services).await }
     /// The same without the sums over its shard copies. From feature level 11 on.
     GetNodeStatsWithoutShards -> NodeStats, "NodeFiguresWithoutShards" => "NodeFigures" { local_stats_without_shards(services).await }
+    /// Measures the node's disk and its shards. From feature level 13 on.
+    GetDiskReport -> DiskReport, "DiskReport" => "DiskReport" { services.indices.measure_disk().await }
     /// The recovery progress of the copies of these indices.
     GetRecoveries(uuids: Vec<IndexUuid>) -> Vec<(ShardKey, RecoveryCounters)>, "Recoveries" => "Recoveries" {
         Ok(services.indices.recoveries(&uuids))

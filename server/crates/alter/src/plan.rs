@@ -18,7 +18,7 @@ use tandem_following::CcrServices;
 use tandem_following::changes::ask_primaries;
 use tandem_mapping::{DocumentLimits, Mapping, ParseMode};
 use tandem_security::{access, audit};
-use tandem_state::allocation::watermarks;
+use tandem_state::allocation::watermarks::Watermarks;
 use tandem_state::alter::{AlterOptions, AlterProgress};
 use tandem_state::command::alter::{AlterCommand, StartAlter};
 use tandem_state::command::{Command, CreateIndex};
@@ -204,6 +204,7 @@ async fn check_disks(
             reserved += totals.iter().map(|shard| shard.bytes).sum::<u64>() * u64::from(copies) / u64::from(state.data_nodes().max(1));
         }
     }
+    let watermarks = Watermarks::new(&*state);
     let mut fitting = 0;
     let mut is_tight = false;
     for node in state.nodes.values() {
@@ -211,13 +212,11 @@ async fn check_disks(
             continue;
         }
         let (total, available) = ask(services, context, &node.id, GetDiskSpace, STATS_TIMEOUT).await?;
-        let available = available.saturating_sub(reserved);
-        let is_high = |left| {
-            DISK_THRESHOLD.get(&*state) && watermarks::pressure(&*state, total, left).is_some_and(|disk| disk.level >= DiskLevel::High)
-        };
-        is_tight |= is_high(available.saturating_sub(2 * plan.size_in_bytes * copies / u64::from(state.data_nodes())));
+        let disk = state.disk_usage_with(&node.id, total, available).after_adding(reserved);
+        let is_high = |added| DISK_THRESHOLD.get(&*state) && watermarks.has_reached(DiskLevel::High, &disk.after_adding(added));
+        is_tight |= is_high(2 * plan.size_in_bytes * copies / u64::from(state.data_nodes()));
         fitting +=
-            (1..=shards).take_while(|count| available.checked_sub(count * shard_bytes).is_some_and(|left| !is_high(left))).count() as u64;
+            (1..=shards).map(|count| count * shard_bytes).take_while(|added| *added <= disk.available && !is_high(*added)).count() as u64;
     }
     if fitting < shards * copies {
         let needed = format_bytes(plan.size_in_bytes * copies);

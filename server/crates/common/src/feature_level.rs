@@ -144,3 +144,5 @@ pub const FAST_DIGESTS: u32 = 13;
 pub const ORDERED_RESTORE: u32 = 13;
 /// The overrides of a group's settings stay with the cluster that they were set for.
 pub const OVERRIDES_BY_CLUSTER: u32 = 13;
+/// The cluster state holds the usage of disks and the sizes of shards, and the default watermarks grow with a node's data.
+pub const DISK_USAGE: u32 = 13;

@@ -9,8 +9,8 @@ use tandem_common::Settings;
 use tandem_common::env::machine::MemoryMaps;
 use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW, HTTP_ALLOWED_HOSTS};
 use tandem_common::units::{format_bytes, iso_time};
-use tandem_state::DiskLevel;
-use tandem_state::allocation::watermarks::pressure;
+use tandem_state::allocation::watermarks::Watermarks;
+use tandem_state::{DiskLevel, DiskUsage};
 
 /// A limit on open files below this is too low for more than a few shards and clients.
 const FILES_MIN: u64 = 4_096;
@@ -68,23 +68,46 @@ fn quorum(facts: &Facts, report: &mut Report) {
 }
 
 fn disks(facts: &Facts, report: &mut Report) {
-    let mut watermarks = Settings::new();
+    let mut explicit = Settings::new();
     for setting in [DISK_LOW, DISK_HIGH, DISK_FLOOD] {
-        // Default watermarks have a maximum headroom on large disks, so a default must not be treated as explicitly set.
+        // The margins of default watermarks depend on the data, so a default must not be treated as explicitly set.
         if let Some((value, _)) = facts.setting(setting.key).filter(|(value, kind)| *kind != "defaults" || *value != setting.default) {
-            watermarks.set(setting.key, value);
+            explicit.set(setting.key, value);
         }
     }
+    let watermarks = Watermarks::new(&explicit);
     for (_, node) in entries(&facts.node_stats["nodes"]) {
-        let (total, available) = (number(&node["fs"]["total"]["total_in_bytes"]), number(&node["fs"]["total"]["available_in_bytes"]));
-        let (severity, effect) = match pressure(&watermarks, total, available).map(|pressure| pressure.level) {
-            None => continue,
-            Some(DiskLevel::Low) => (Warning, "above the low watermark: it gets no more replicas"),
-            Some(DiskLevel::High) => (Problem, "above the high watermark: shards are moved away"),
-            Some(DiskLevel::Flood) => (Problem, "at the flood stage: indices with a copy on it take no writes"),
+        let fs = &node["fs"];
+        let enforced_from = text(&fs["tandem"]["watermarks_enforced_from"]);
+        let disk = DiskUsage {
+            total: number(&fs["total"]["total_in_bytes"]),
+            available: number(&fs["total"]["available_in_bytes"]),
+            data: number(&fs["tandem"]["data_in_bytes"]),
+            arriving: 0,
+            enforced_from: [DiskLevel::Low, DiskLevel::High, DiskLevel::Flood].into_iter().find(|level| level.as_str() == enforced_from),
         };
-        let (name, available, total) = (text(&node["name"]), format_bytes(available), format_bytes(total));
-        report.add(severity, "disk", format!("the disk of {name} has {available} of {total} free, {effect}"));
+        let space =
+            format!("the disk of {} has {} of {} free", text(&node["name"]), format_bytes(disk.available), format_bytes(disk.total));
+
+        if let Some(pressure) = watermarks.pressure(&disk) {
+            let (severity, effect) = match pressure.level {
+                DiskLevel::Low => (Warning, "above the low watermark: it gets no more replicas"),
+                DiskLevel::High => (Problem, "above the high watermark: shards are moved away"),
+                DiskLevel::Flood => (Problem, "at the flood stage: indices with a copy on it take no writes"),
+            };
+            report.add(severity, "disk", format!("{space}, {effect}"));
+        } else if let Some(level) = watermarks.unenforced_level(&disk) {
+            let watermark = match level {
+                DiskLevel::Low => "low watermark",
+                DiskLevel::High => "high watermark",
+                DiskLevel::Flood => "flood stage",
+            };
+            let margin = format_bytes(watermarks.margin_bytes(level, &DiskUsage { enforced_from: Some(level), ..disk }));
+            let message = format!("{space}, and the {watermark} asks for {margin} beside {} of data", format_bytes(disk.data));
+            report.add(Warning, "disk", message).advise("That is enforced only after the disk has once had so much free.");
+        } else {
+            continue;
+        }
         advise_on_space(facts, report);
     }
 }

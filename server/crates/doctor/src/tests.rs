@@ -36,6 +36,18 @@ fn disks_are_judged_by_the_watermarks_of_the_cluster() {
 }
 
 #[test]
+fn a_large_disk_is_judged_by_its_data_and_only_warned_of_until_that_is_enforced() {
+    for (enforced_from, expected) in [
+        (json!("low"), &["problem disk", "has 20gb", "at the flood stage"]),
+        (Value::Null, &["warning disk", "has 20gb", "the flood stage asks for 49gb beside 980gb of data"]),
+    ] {
+        let mut full = node("a", 20, 9, 65_535);
+        full["fs"]["tandem"] = json!({"data_in_bytes": 980u64 << 30, "watermarks_enforced_from": enforced_from});
+        assert_finds(&Facts { node_stats: json!({"nodes": {"1": full}}), ..Facts::default() }, &[expected]);
+    }
+}
+
+#[test]
 fn unresponsive_nodes_low_file_limits_and_old_versions_are_reported() {
     let failures = json!([{"node_id": "3", "caused_by": {"reason": "timed out"}}]);
     let facts = Facts {

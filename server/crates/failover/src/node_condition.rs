@@ -12,7 +12,7 @@ use tandem_common::settings::catalogue::{DATA_PATH, DISK_THRESHOLD};
 use tandem_common::{Action, Context, IndexUuid, Subject, blocking, feature_level};
 use tandem_following::CcrServices;
 use tandem_state::DiskLevel;
-use tandem_state::allocation::watermarks;
+use tandem_state::allocation::watermarks::Watermarks;
 
 const ACTION: Action = Action("internal:replication/node_condition");
 /// The timeout for asking a node.
@@ -61,8 +61,8 @@ pub(crate) async fn local(services: &CcrServices) -> NodeCondition {
     let path = DATA_PATH.get(&services.settings);
     if let Some(Ok(space)) = clock::timeout(SPACE_LIMIT, blocking::run(move || Ok(fs::disk_space(Path::new(&path))?))).await {
         let settings = services.cluster_settings();
-        let pressure = watermarks::pressure(&settings, space.total, space.available).filter(|_| DISK_THRESHOLD.get(&settings));
-        condition.is_low_on_disk = pressure.is_some_and(|pressure| pressure.level >= DiskLevel::High);
+        let disk = services.cluster.state().disk_usage_with(&services.cluster.local_node().id, space.total, space.available);
+        condition.is_low_on_disk = DISK_THRESHOLD.get(&settings) && Watermarks::new(&settings).has_reached(DiskLevel::High, &disk);
         condition.is_full |= space.total > 0 && space.available < FREE_BYTES_MIN;
     }
     condition

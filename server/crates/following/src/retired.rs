@@ -2,15 +2,14 @@
 
 use super::{CcrServices, roles};
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::requests::copy_stats;
 use tandem_api::retired::{PurgeRetiredRequest, RestoreRetiredRequest};
-use tandem_common::env::fs;
 use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, feature_level, log, pattern};
 use tandem_indices::ShardKey;
+use tandem_indices::disk_usage::bytes_under;
 use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
 use tandem_state::retired::Retired;
 use tandem_state::{ClusterState, index_names, resolve};
@@ -86,15 +85,7 @@ tandem_action::requests! {
     /// The bytes of these shards on disk, in their order.
     GetSizes(shards: Vec<ShardKey>) -> Vec<u64>, "Sizes" => "Sizes" {
         let folders: Vec<_> = shards.iter().map(|key| services.indices.shard_folder(key)).collect();
-        blocking::run(move || Ok(folders.iter().map(|folder| size_of(folder)).collect())).await
-    }
-}
-
-/// A file cannot be listed. One that vanishes meanwhile counts as empty.
-fn size_of(path: &Path) -> u64 {
-    match fs::list(path) {
-        Ok(names) => names.iter().map(|name| size_of(&path.join(name))).sum(),
-        Err(_) => fs::file_len(path).unwrap_or(0),
+        blocking::run(move || Ok(folders.iter().map(|folder| bytes_under(folder)).collect())).await
     }
 }
 

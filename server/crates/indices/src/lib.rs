@@ -11,6 +11,7 @@
 mod analyzers;
 pub mod copies;
 mod delay;
+pub mod disk_usage;
 pub mod generations;
 pub mod history;
 pub mod reconcile;
@@ -59,6 +60,9 @@ pub struct IndicesService {
     follower_levels: history::follower_levels::FollowerLevels,
     /// Throttles the recoveries onto this node.
     pace: recovery::pace::RecoveryThrottle,
+    /// Keeps those recoveries from filling the disk.
+    room: Arc<recovery::room::DiskRoom>,
+    sizes: disk_usage::ShardSizes,
     /// Throttles the reading of documents for digests.
     digest_throttle: Throttle,
     /// The indexing buffer shared by all shards of this node.
@@ -140,6 +144,8 @@ impl IndicesService {
         Arc::new(Self {
             folder,
             pace,
+            room: Arc::new(recovery::room::DiskRoom::new(cluster.clone())),
+            sizes: disk_usage::ShardSizes::default(),
             digest_throttle: history::digests::throttle(cluster.clone()),
             cluster,
             remotes,

@@ -23,7 +23,7 @@ use tandem_common::{
 };
 use tandem_shard::{IncomingFiles, IndexShard, OpenShard};
 use tandem_state::alter::final_name;
-use tandem_state::command::{Command, ShardFailed, ShardStarted};
+use tandem_state::command::{Command, ShardFailed, ShardRefused, ShardStarted};
 use tandem_state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
 
 /// The minimum number of replayed operations that makes a flush worth its fsyncs.
@@ -588,7 +588,12 @@ impl Job {
 /// Closes a failed copy and, if the cluster still expects it, reports the failure. `reported` is its index name and allocation id.
 pub(crate) async fn fail_copy(indices: &IndicesService, key: &ShardKey, reported: Option<(&str, &AllocationId)>, error: &Error) {
     let name = format!("[{}][{}]", reported.map_or(key.0.as_str(), |(index, _)| index), key.1);
-    log::error!(shard = name, %error, "shard copy failed");
+    let shortage = indices.recovery_progress(key).and_then(|progress| progress.shortage());
+    if shortage.is_some() {
+        log::warn!(shard = name, %error, "shard copy refused");
+    } else {
+        log::error!(shard = name, %error, "shard copy failed");
+    }
     // Keep the slot until the copy is closed and reported, so that nothing else opens its store.
     let held = indices.slots.lock().get_mut(key).map(|slot| {
         (slot.busy, slot.leaving, slot.active) = (true, true, None);
@@ -600,15 +605,15 @@ pub(crate) async fn fail_copy(indices: &IndicesService, key: &ShardKey, reported
         log::warn!(shard = name, %error, "a failed copy did not close cleanly");
     }
     if let Some((_, allocation_id)) = reported {
-        let failed = ShardFailed {
-            uuid: key.0.clone(),
-            shard: key.1,
-            allocation_id: allocation_id.clone(),
-            by: None,
-            reason: error.to_string(),
-            in_favour_of: None,
+        let (uuid, shard) = key.clone();
+        let allocation_id = allocation_id.clone();
+        let report = match shortage {
+            Some(shortage) => Command::ShardRefused(Box::new(ShardRefused { uuid, shard, allocation_id, shortage })),
+            None => {
+                Command::ShardFailed(ShardFailed { uuid, shard, allocation_id, by: None, reason: error.to_string(), in_favour_of: None })
+            }
         };
-        if let Err(error) = indices.cluster.submit(&Context::background(ACTION), Command::ShardFailed(failed)).await {
+        if let Err(error) = indices.cluster.submit(&Context::background(ACTION), report).await {
             log::warn!(shard = name, %error, "a failed copy could not be reported");
         }
     }
@@ -645,8 +650,9 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
     if shard.in_sync.contains(&desired.allocation_id) {
         return IndexShard::open(open()?).await;
     }
+    let progress = indices.recovery_progress(key).unwrap_or_default();
+    progress.arrives_on(&indices.room);
     if desired.role == Role::Replica {
-        let progress = indices.recovery_progress(key).unwrap_or_default();
         let replica = recovery::peer::Replica {
             index,
             shard: key.1,
@@ -664,7 +670,6 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
     let copies_files = matches!(index.origin, IndexOrigin::Leader { .. } | IndexOrigin::Snapshot(_));
     let clear = move || if copies_files { IncomingFiles::clear_store(&leftover) } else { Ok(fs::remove_folder(&leftover)?) };
     blocking::run_in(Lane::Stores, clear).await?;
-    let progress = indices.recovery_progress(key).unwrap_or_default();
     match &index.origin {
         IndexOrigin::Snapshot(source) if !desired.forced_empty => {
             progress.comes_from(&index.origin);

@@ -288,6 +288,11 @@ impl IndexShard {
         ShardSearcher::clone(&self.inner.searcher.load())
     }
 
+    /// Returns the size of the retained translog. Cheap.
+    pub fn history_bytes(&self) -> u64 {
+        self.inner.log.extent().1
+    }
+
     /// Returns the shard request cache, which holds the results of searches with `size: 0`.
     pub fn request_cache(&self) -> &RequestCache {
         &self.inner.request_cache

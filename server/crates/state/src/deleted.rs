@@ -1,9 +1,10 @@
 //! What replication has deleted and can still bring back. A deleted index is stored as a [retired](crate::retired) one that expires.
 
+use super::allocation::sizes;
 use super::definitions::Change;
 use super::lost_parts::Part;
 use super::retired::Retired;
-use super::{ClusterState, DiskLevel, FilledFrom};
+use super::{ClusterState, DiskLevel, FilledFrom, ShardRouting};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -112,12 +113,38 @@ impl ClusterState {
         })
     }
 
-    /// Returns the nodes that need room on their disks: those at the high watermark, and those that the low one keeps from taking a copy.
+    /// Returns the nodes that need room on their disks: those at the high watermark, those that the low one keeps from taking a copy,
+    /// and those on which a copy would fit without the deleted indices.
     pub fn nodes_in_need_of_room(&self) -> BTreeSet<&NodeId> {
         let could_take_copy = |node: &NodeId| {
             let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);
             shards.any(|copies| copies.iter().any(|copy| !copy.is_assigned()) && copies.iter().all(|copy| copy.node.as_ref() != Some(node)))
         };
-        self.disks.iter().filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node)).map(|(node, _)| node).collect()
+        let at_watermark = self.disks.iter().filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node));
+        at_watermark
+            .map(|(node, _)| node)
+            .chain(self.disk_usage.keys().filter(|node| self.do_deleted_indices_displace_copy(node)))
+            .collect()
+    }
+
+    fn do_deleted_indices_displace_copy(&self, node: &NodeId) -> bool {
+        let is_on_node = |copies: &[ShardRouting]| copies.iter().any(|copy| copy.node.as_ref() == Some(node));
+        let deleted = self.deleted_indices().flat_map(|(uuid, _)| self.shards(uuid)).filter(|copies| is_on_node(copies));
+        let deleted_bytes = deleted.map(|copies| sizes::shard_bytes(copies)).fold(0, u64::saturating_add);
+        if deleted_bytes == 0 {
+            return false;
+        }
+        let Some(room) = self.disk_usage.get(node).and_then(|disk| self.room_for_copies(disk)) else { return false };
+
+        // A copy that waits for its turn, its node or its primary is not short of room.
+        let is_displaced = |copies: &[ShardRouting], copy: &ShardRouting| {
+            let is_delayed = copy.unassigned.as_ref().is_some_and(|why| why.delayed_until.is_some());
+            let has_source =
+                if copy.primary { copy.rank.is_some() } else { copies.iter().any(|other| other.primary && other.is_started()) };
+            let missing = sizes::bytes_needed(copies, copy, node).saturating_sub(room);
+            !copy.is_assigned() && !copy.is_throttled() && !is_delayed && has_source && (1..=deleted_bytes).contains(&missing)
+        };
+        let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);
+        shards.any(|copies| !is_on_node(copies) && copies.iter().any(|copy| is_displaced(copies, copy)))
     }
 }

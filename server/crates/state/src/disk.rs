@@ -1,4 +1,4 @@
-//! The disks of nodes in coarse terms, so that the cluster state changes only at a watermark or with a fault.
+//! The disks of nodes in coarse terms, so that the cluster state changes only at a watermark, with a fault or by a large step.
 
 use crate::ClusterState;
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,40 @@ pub struct DiskPressure {
     pub level: DiskLevel,
     /// The free space when this level was recorded, in thousandths of the disk.
     pub free_per_mille: u32,
+}
+
+/// The space on the disk of a data node, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiskUsage {
+    /// The size of the disk.
+    pub total: u64,
+    /// What was free when it was measured.
+    pub available: u64,
+    /// What the shards of the node took then.
+    pub data: u64,
+    /// What copies still had to receive then, and the sizes of those that were allocated to the node since.
+    pub arriving: u64,
+    /// The mildest watermark that the disk has once been below. From that one on, the default margins grow with `data`.
+    pub enforced_from: Option<DiskLevel>,
+}
+
+impl DiskUsage {
+    /// Returns the disk as it would be with so many more bytes of shards.
+    #[must_use]
+    pub fn after_adding(self, bytes: u64) -> Self {
+        Self { available: self.available.saturating_sub(bytes), data: self.data.saturating_add(bytes), ..self }
+    }
+}
+
+impl DiskLevel {
+    /// The last part of the key of its setting.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Low => "low",
+            Self::High => "high",
+            Self::Flood => "flood_stage",
+        }
+    }
 }
 
 /// What is wrong with a disk, mildest first.
@@ -84,6 +118,11 @@ impl fmt::Display for DiskFault {
 }
 
 impl ClusterState {
+    /// Completes a new measurement of a node's disk with what is recorded of its data. Nothing counts as arriving.
+    pub fn disk_usage_with(&self, node: &NodeId, total: u64, available: u64) -> DiskUsage {
+        DiskUsage { total, available, arriving: 0, ..self.disk_usage.get(node).copied().unwrap_or_default() }
+    }
+
     /// Returns the fault for which the disk of a node takes no documents.
     pub fn blocking_disk_fault(&self, node: &NodeId) -> Option<DiskFault> {
         self.faulty_disks.get(node).map(|disk| disk.fault).filter(|fault| fault.stops_writes())

@@ -68,7 +68,7 @@ pub mod view;
 pub mod workload;
 pub mod write_aliases;
 
-pub use disk::{DiskFault, DiskLevel, DiskPressure, FaultyDisk};
+pub use disk::{DiskFault, DiskLevel, DiskPressure, DiskUsage, FaultyDisk};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 pub use persistent_task::PersistentTask;
 pub use replication::{
@@ -196,6 +196,9 @@ pub struct ClusterState {
     /// Nodes that have reached a disk watermark. Other nodes are not listed.
     #[serde(default)]
     pub disks: BTreeMap<NodeId, DiskPressure>,
+    /// The disks of the data nodes, also of absent ones. From feature level 13 on.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub disk_usage: BTreeMap<NodeId, DiskUsage>,
     /// The nodes whose disks have a fault.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faulty_disks: BTreeMap<NodeId, FaultyDisk>,

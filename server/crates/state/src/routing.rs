@@ -3,6 +3,7 @@
 use crate::IndexMetadata;
 use crate::recovery_order::RecoveryRank;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use tandem_common::{AllocationId, NodeId, SessionId};
 
 /// The copies of one index, by shard.
@@ -38,6 +39,18 @@ pub struct ShardRouting {
     /// Set for a primary that is restored or bootstrapped, until it has started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rank: Option<RecoveryRank>,
+    /// The size of its shard when that was last recorded, or 0. Read it with [`crate::allocation::sizes::shard_bytes`], because a new
+    /// replica lacks it. From feature level 13 on.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub shard_bytes: u64,
+    /// How much of it some nodes are known to have already: those that have refused it, have files left over, or can link them. Empty
+    /// once it has started.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub bytes_on_nodes: BTreeMap<NodeId, u64>,
+}
+
+fn is_zero(bytes: &u64) -> bool {
+    *bytes == 0
 }
 
 /// Why a copy is unassigned.
@@ -204,6 +217,8 @@ impl ShardRouting {
             relocates: None,
             failed_moves: 0,
             rank: None,
+            shard_bytes: 0,
+            bytes_on_nodes: BTreeMap::new(),
         }
     }
 
@@ -211,6 +226,7 @@ impl ShardRouting {
     pub fn assign(&mut self, node: NodeId, id: AllocationId) {
         assert!(self.state.can_become(CopyState::Initializing), "only an unassigned copy is allocated");
         self.state = CopyState::Initializing;
+        self.bytes_on_nodes.remove(&node);
         self.node = Some(node);
         self.allocation_id = Some(id);
         self.session = None;
@@ -260,6 +276,8 @@ impl ShardRouting {
             relocates: self.allocation_id.clone(),
             failed_moves: 0,
             rank: None,
+            shard_bytes: self.shard_bytes,
+            bytes_on_nodes: BTreeMap::new(),
         }
     }
 

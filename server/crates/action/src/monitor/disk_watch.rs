@@ -1,23 +1,31 @@
-//! The cluster manager polls the disk usage of the data nodes and updates the cluster state when a disk crosses a watermark.
+//! The cluster manager polls the disk usage of the data nodes, and updates the cluster state when a disk crosses a watermark or when the
+//! sizes that allocation goes by are outdated. Each data node also measures its own disk, for its statistics and its log.
 
 use super::node_stats;
 use crate::Services;
+use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetDiskReport;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY_ALLOW_DELETE, DISK_CHECK_INTERVAL, DISK_THRESHOLD};
-use tandem_common::{Action, Context, NodeId, Result, Settings, log};
-use tandem_state::allocation::watermarks;
+use tandem_common::units::format_bytes;
+use tandem_common::{Action, Context, NodeId, Result, Settings, feature_level, log};
+use tandem_state::allocation::sizes;
+use tandem_state::allocation::watermarks::Watermarks;
 use tandem_state::command::{Command, UpdateDisks, UpdateIndexSettings};
-use tandem_state::{DiskLevel, DiskPressure};
+use tandem_state::{DiskLevel, DiskPressure, DiskUsage};
 
 /// The minimum polling interval, as in OpenSearch.
 const INTERVAL_MIN: Duration = Duration::from_secs(10);
 const ACTION: Action = Action("cluster:monitor/nodes/info");
 
-/// Starts the polling task.
+/// Starts the polling tasks.
 pub fn start(services: &Services) {
+    if services.cluster.local_node().is_data() {
+        services.tasks.spawn("measure-disk", watch_own_disk(services.clone()));
+    }
     let services = services.clone();
     services.tasks.clone().spawn("watch-disks", async move {
         loop {
@@ -26,27 +34,88 @@ pub fn start(services: &Services) {
             {
                 log::debug!(%error, "the disks of the nodes are looked at again later");
             }
-            let interval = DISK_CHECK_INTERVAL.get(&services.cluster_settings()).or_else(|| DISK_CHECK_INTERVAL.default_value());
-            clock::sleep(interval.unwrap_or_default().max(INTERVAL_MIN)).await;
+            clock::sleep(interval(&services)).await;
         }
     });
 }
 
+fn interval(services: &Services) -> Duration {
+    let interval = DISK_CHECK_INTERVAL.get(&services.cluster_settings()).or_else(|| DISK_CHECK_INTERVAL.default_value());
+    interval.unwrap_or_default().max(INTERVAL_MIN)
+}
+
+/// Warns when the disk of this node has passed a watermark that is not enforced on it.
+async fn watch_own_disk(services: Services) {
+    let mut warned_of = None;
+    loop {
+        match services.indices.measure_disk().await {
+            Ok(report) => {
+                let state = services.cluster.state();
+                let recorded = state.disk_usage.get(&services.cluster.local_node().id).and_then(|disk| disk.enforced_from);
+                let disk = DiskUsage { enforced_from: recorded.or(report.usage.enforced_from), ..report.usage };
+                let passed = Watermarks::new(&*state).unenforced_level(&disk).filter(|_| DISK_THRESHOLD.get(&*state));
+                if let Some(level) = passed.filter(|_| passed != warned_of) {
+                    log::warn!(
+                        watermark = level.as_str(),
+                        free = format_bytes(disk.available),
+                        data = format_bytes(disk.data),
+                        "the disk is above a watermark, which is enforced only after the disk has been below it"
+                    );
+                }
+                warned_of = passed;
+            }
+            Err(error) => log::debug!(%error, "the disk of this node is measured again later"),
+        }
+        clock::sleep(interval(&services)).await;
+    }
+}
+
+/// Returns the disk of each data node, or `None` for one that does not respond. Records the sizes if they are outdated.
+async fn measure_disks(services: &Services, context: &Context) -> Result<Vec<(NodeId, Option<DiskUsage>)>> {
+    let state = services.cluster.state();
+    if state.feature_level < feature_level::DISK_USAGE {
+        let all = node_stats::execute(services, context, "data:true").await?.into_iter();
+        let usage = |disk: node_stats::Disk| DiskUsage { total: disk.total, available: disk.available, ..DiskUsage::default() };
+        return Ok(all.map(|(node, stats)| (node.id, stats.ok().map(|stats| usage(stats.disk)))).collect());
+    }
+
+    let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
+    let mut asked = Vec::new();
+    for node in &nodes {
+        asked.push(ask(services, context, node, GetDiskReport, STATS_TIMEOUT));
+    }
+    let answers = nodes.iter().zip(tandem_common::join_all(asked).await);
+    let reports: BTreeMap<_, _> = answers.filter_map(|(node, report)| Some((NodeId::clone(node), report.ok()?))).collect();
+
+    let mut latest = services.cluster.state();
+    if let Some(update) = sizes::update_for(&latest, &reports, clock::wall_millis()) {
+        // The watermarks must be enforced even if this fails, so it has a deadline of its own.
+        match services.cluster.submit(&Context::background(ACTION), Command::UpdateDiskUsage(update)).await {
+            Ok(changed) => latest = changed,
+            Err(error) => log::debug!(%error, "the sizes of the shards are recorded later"),
+        }
+    }
+    let usage = |node: &NodeId| {
+        let enforced_from = latest.disk_usage.get(node).and_then(|disk| disk.enforced_from);
+        reports.get(node).map(|report| DiskUsage { enforced_from, ..report.usage })
+    };
+    Ok(nodes.into_iter().map(|node| (node.clone(), usage(node))).collect())
+}
+
 async fn poll_disks(services: &Services) -> Result<()> {
-    let context = Context::background(ACTION);
     let settings = services.cluster_settings();
+    let watermarks = Watermarks::new(&settings);
     let known = services.cluster.state().disks.clone();
     let mut disks: BTreeMap<NodeId, DiskPressure> = BTreeMap::new();
     if DISK_THRESHOLD.get(&settings) {
-        for (node, stats) in node_stats::execute(services, &context, "data:true").await? {
-            let pressure = match stats {
-                Ok(stats) => watermarks::pressure(&settings, stats.disk.total, stats.disk.available),
-                // A node that does not respond keeps its last known level.
-                Err(_) => known.get(&node.id).copied(),
-            };
-            disks.extend(pressure.map(|pressure| (node.id, pressure)));
+        for (node, usage) in measure_disks(services, &Context::background(ACTION)).await? {
+            // A node that does not respond keeps its last known level.
+            let pressure = usage.map_or_else(|| known.get(&node).copied(), |usage| watermarks.pressure(&usage));
+            disks.extend(pressure.map(|pressure| (node, pressure)));
         }
     }
+
+    let context = Context::background(ACTION);
     let levels = |disks: &BTreeMap<NodeId, DiskPressure>| -> Vec<(NodeId, DiskLevel)> {
         disks.iter().map(|(node, disk)| (node.clone(), disk.level)).collect()
     };

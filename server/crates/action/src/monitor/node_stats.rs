@@ -24,6 +24,7 @@ use tandem_common::{Context, NodeId, Result, blocking, feature_level};
 use tandem_indices::history::reads::Readers;
 use tandem_ingest::reports::{IngestStatsJson, SearchPipelinesStatsJson};
 use tandem_shard::ShardStats;
+use tandem_state::DiskLevel;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// The statistics of one node.
@@ -44,6 +45,12 @@ pub struct NodeStats {
     pub memory_max: u64,
     /// The disk space of the data directory.
     pub disk: Disk,
+    /// The bytes of the node's shards there, when it last measured them. Release 0.12 does not tell.
+    #[serde(default)]
+    pub data_bytes: Option<u64>,
+    /// See [`tandem_state::DiskUsage::enforced_from`].
+    #[serde(default)]
+    pub margins_enforced_from: Option<DiskLevel>,
     /// The median duration of the latest syncs there.
     #[serde(default)]
     pub disk_sync_seconds: f64,
@@ -228,6 +235,8 @@ pub(crate) async fn local_stats_without_shards(services: &Services) -> Result<No
         machine: stats,
         memory_max: total,
         disk,
+        data_bytes: services.indices.data_bytes(),
+        margins_enforced_from: state.disk_usage.get(&services.cluster.local_node().id).and_then(|disk| disk.enforced_from),
         disk_sync_seconds: services.cluster.disk_sync_latency().as_secs_f64(),
         volume,
         os_version,

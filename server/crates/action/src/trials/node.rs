@@ -12,7 +12,7 @@ use tandem_common::env::{clock, fs};
 use tandem_common::settings::catalogue::{DATA_PATH, DISK_FLOOD, DISK_THRESHOLD};
 use tandem_common::{Context, Error, Result, outside};
 use tandem_ingest::trial::{load_database, run_pipeline};
-use tandem_state::allocation::watermarks;
+use tandem_state::allocation::watermarks::Watermarks;
 use tandem_state::{ClusterState, DiskLevel, resolve};
 
 /// How long a trial waits for a store, a file or another cluster.
@@ -160,9 +160,10 @@ pub(super) fn missing(name: &str) -> Error {
 
 /// Looks at the disk itself, because the cluster state learns of a watermark only at the next poll.
 fn check_disk(services: &Services) -> Result<()> {
-    let (settings, space) = (services.cluster_settings(), fs::disk_space(Path::new(&DATA_PATH.get(&services.settings)))?);
-    let pressure = watermarks::pressure(&settings, space.total, space.available);
-    if DISK_THRESHOLD.get(&settings) && pressure.is_some_and(|pressure| pressure.level == DiskLevel::Flood) {
+    let space = fs::disk_space(Path::new(&DATA_PATH.get(&services.settings)))?;
+    let settings = services.cluster_settings();
+    let disk = services.cluster.state().disk_usage_with(&services.cluster.local_node().id, space.total, space.available);
+    if DISK_THRESHOLD.get(&settings) && Watermarks::new(&settings).has_reached(DiskLevel::Flood, &disk) {
         return Err(Error::Rejected { reason: format!("it is beyond [{DISK_FLOOD}]") });
     }
     Ok(())

@@ -12,16 +12,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::monitor::node_stats;
 use tandem_action::requests::{GetRecoveries, copy_stats};
+use tandem_common::settings;
 use tandem_common::settings::catalogue::{
     ALLOCATION_EXCLUDE, ALLOCATION_INCLUDE, ALLOCATION_REQUIRE, AUTO_EXPAND_REPLICAS, DISK_THRESHOLD, NUMBER_OF_REPLICAS,
 };
-use tandem_common::settings::{self, SettingSource};
 use tandem_common::units::format_bytes;
 use tandem_common::{Context, IndexUuid, NodeId, Settings};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
-use tandem_state::allocation::watermarks;
-use tandem_state::{ClusterState, DiskLevel, IndexMetadata, node_filters};
+use tandem_state::allocation::watermarks::Watermarks;
+use tandem_state::{ClusterState, DiskLevel, DiskUsage, IndexMetadata, node_filters};
 
 /// An index of the leader that the group covers.
 struct ProtectedIndex<'a> {
@@ -95,8 +95,10 @@ pub(super) async fn check(
         return;
     };
     let settings = services.cluster_settings();
+    let watermarks = Watermarks::new(&settings);
     let shortage_below = |level: DiskLevel| {
-        let rooms: Vec<u64> = disks.iter().map(|(total, available)| room_below(level, &settings, *total, *available)).collect();
+        let room = |disk: &DiskUsage| if DISK_THRESHOLD.get(&settings) { watermarks.room_below(level, disk) } else { disk.available };
+        let rooms: Vec<u64> = disks.iter().map(room).collect();
         room::shortage(&rooms, &shards, unsplit_bytes)
     };
 
@@ -245,31 +247,14 @@ async fn held_bytes(services: &CcrServices, context: &Context, nodes: &DataNodes
     held
 }
 
-/// Returns the total and the available bytes of each data node; `None` unless all report their disks.
+/// Returns the disk of each data node; `None` unless all report theirs.
 #[tandem_common::boxed]
-async fn disks(services: &CcrServices, context: &Context, nodes: &DataNodes) -> Option<Vec<(u64, u64)>> {
+async fn disks(services: &CcrServices, context: &Context, nodes: &DataNodes) -> Option<Vec<DiskUsage>> {
     let reported = node_stats::execute(services, context, "data:true").await.ok()?;
+    let state = services.cluster.state();
     let disk_of = |id: &NodeId| {
         let disk = &reported.iter().find(|(node, _)| node.id == *id)?.1.as_ref().ok()?.disk;
-        (disk.total > 0).then_some((disk.total, disk.available))
+        (disk.total > 0).then(|| state.disk_usage_with(id, disk.total, disk.available))
     };
     nodes.ids.iter().map(disk_of).collect()
-}
-
-/// Returns how many more bytes a disk takes before it reaches `level`. It bisects, so that the watermarks are interpreted in one place.
-fn room_below(level: DiskLevel, settings: &impl SettingSource, total: u64, available: u64) -> u64 {
-    if !DISK_THRESHOLD.get(settings) {
-        return available;
-    }
-    let mut room = 0;
-    let mut upper_bound = available;
-    while room < upper_bound {
-        let tried = room + (upper_bound - room).div_ceil(2);
-        if watermarks::pressure(settings, total, available - tried).is_some_and(|disk| disk.level >= level) {
-            upper_bound = tried - 1;
-        } else {
-            room = tried;
-        }
-    }
-    room
 }

@@ -11,7 +11,7 @@ use tandem_indices::history::remote_delta::RemoteDelta;
 use tandem_indices::recovery::progress::RecoveryProgress;
 use tandem_shard::delta::{DeltaPeer, DocumentChunk, LiveChunk, SeqNoSet, TombstoneChunk};
 use tandem_state::DiskLevel;
-use tandem_state::allocation::watermarks;
+use tandem_state::allocation::watermarks::Watermarks;
 
 /// How often a resync that has stopped checks the disk.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -43,8 +43,9 @@ impl Room<'_> {
         let folder = self.services.indices.shard_folder(self.key);
         let space = blocking::run(move || Ok(fs::disk_space(&folder)?)).await?;
         let settings = self.services.cluster_settings();
-        let pressure = watermarks::pressure(&settings, space.total, space.available.saturating_sub(needed));
-        let would_flood = DISK_THRESHOLD.get(&settings) && pressure.is_some_and(|pressure| pressure.level == DiskLevel::Flood);
+        let disk = self.services.cluster.state().disk_usage_with(&self.services.cluster.local_node().id, space.total, space.available);
+        let would_flood =
+            DISK_THRESHOLD.get(&settings) && Watermarks::new(&settings).has_reached(DiskLevel::Flood, &disk.after_adding(needed));
         if needed < space.available && !would_flood {
             return Ok(());
         }

@@ -102,6 +102,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
         commit.files.iter().map(|file| wire::FileInfo { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect();
     let (lineage, leases) = (to_bytes(&commit.lineage)?, to_bytes(&shard.leases())?);
     let lowest_retained = shard.history().lowest_retained.0;
+    let log_bytes = if request.whole_log { shard.history_bytes() } else { 0 };
     let (checkpoint, op_term) = (commit.checkpoint.0, commit.op_term.0);
     let pinned = PinnedCommit {
         files: commit,
@@ -111,7 +112,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     };
     let holder = Holder { id: (pinned.shard.clone(), pinned.lease_id.clone()), keeps_alive: false };
     let commit_id = services.indices.pinned().add(Arc::new(pinned), Some(holder))?;
-    Ok(wire::BeginResponse { commit_id, files, checkpoint, op_term, lineage, lowest_retained, leases })
+    Ok(wire::BeginResponse { commit_id, files, checkpoint, op_term, lineage, lowest_retained, leases, log_bytes })
 }
 
 /// Takes the retention lease of `request`, and then a commit that the lease covers.

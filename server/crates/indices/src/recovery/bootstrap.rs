@@ -63,7 +63,7 @@ pub fn lease_source(state: &ClusterState) -> String {
 }
 
 /// Copies a shard from its leader and opens it. Retries transient errors. On any other error, marks the replication as failed, which
-/// deletes the follower index, and waits to be cancelled.
+/// deletes the follower index, and waits to be cancelled. Fails only if the disk has no room, so that another node is tried.
 #[tandem_common::boxed]
 pub async fn copy(
     cluster: &ClusterService,
@@ -78,6 +78,7 @@ pub async fn copy(
     loop {
         let error = match attempt(cluster, remotes, source, open, (progress, pace), &earlier).await {
             Ok(shard) => return Ok(shard),
+            Err(error) if progress.shortage().is_some() => return Err(error),
             Err(error) => error,
         };
         if matches!(error, Error::ShardNotReady { .. }) && clock::now() < began + START_GRACE {

@@ -118,12 +118,15 @@ impl Copying<'_> {
         let path = (self.open)()?.path;
         let received = self.earlier.files.clone();
         let expected = files.clone();
+        let folder = path.clone();
         let incoming = blocking::run_in(Lane::Stores, move || {
-            IncomingFiles::clear_store(&path)?;
-            received.expect(&path, &expected)
+            IncomingFiles::clear_store(&folder)?;
+            received.expect(&folder, &expected)
         })
         .await?;
-        self.progress.begin(files.len() as u64, files.iter().fold(0, |sum, file| file.length.saturating_add(sum)));
+        let file_bytes = files.iter().fold(0, |sum, file| file.length.saturating_add(sum));
+        let _reservation = self.progress.reserve(&path, file_bytes.saturating_add(commit.log_bytes)).await?;
+        self.progress.begin(files.len() as u64, file_bytes);
         self.read_files(commit, &incoming).await?;
         if whole_log {
             self.read_log(commit, &lineage).await?;

@@ -4,6 +4,7 @@
 //!   or by files. [`source`] is the primary's side. [`restore`] copies from a repository, and [`resize`] from another index.
 //! - *Types to know*: [`progress::RecoveryProgress`].
 //! - **Invariants**: a copy serves nothing before it is complete. Files are identified by length and checksum, never by name alone.
+//!   No copy of files begins without the `room` for it.
 //! - *How it fails*: transient errors are retried, and a copy of files goes on from what has arrived.
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
@@ -17,4 +18,5 @@ pub mod peer;
 pub mod progress;
 pub mod resize;
 pub mod restore;
+pub(crate) mod room;
 pub mod source;

@@ -80,7 +80,7 @@ struct ExistingStore {
 /// Recovers a replica, retrying transient errors. The returned shard is ready for the primary's replication stream.
 ///
 /// # Errors
-/// Repeated non-transient errors.
+/// Repeated non-transient errors; the disk has no room.
 #[tandem_common::boxed]
 pub async fn recover(cluster: &ClusterService, replica: &Replica<'_>) -> Result<Arc<IndexShard>> {
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
@@ -94,7 +94,7 @@ pub async fn recover(cluster: &ClusterService, replica: &Replica<'_>) -> Result<
         };
         log::debug!(index = replica.index.name, shard = replica.shard, %error, "a replica does not come up yet");
         failed += u32::from(!error.is_retryable());
-        if failed >= ATTEMPTS_MAX {
+        if failed >= ATTEMPTS_MAX || replica.progress.shortage().is_some() {
             return Err(error);
         }
         clock::sleep(backoff.step()).await;

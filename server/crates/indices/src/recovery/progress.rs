@@ -1,17 +1,27 @@
 //! The progress of a recovery, for the status APIs.
 
+use super::room::{DiskRoom, Reservation};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::units::format_bytes;
+use tandem_common::{Error, Result};
 use tandem_state::IndexOrigin;
+use tandem_state::command::DiskShortage;
 
 /// The progress of one copy.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct RecoveryProgress {
     inner: Mutex<RecoveryCounters>,
     /// The snapshot or index that the copy recovers from. The cluster state drops it once the index has fully recovered.
     origin: Mutex<Option<IndexOrigin>>,
+    /// The disk that it must fit on. A copy that the cluster has not allocated, such as that of a check, has none.
+    room: OnceLock<Arc<DiskRoom>>,
+    /// Why it does not fit. The recovery ends then.
+    shortage: OnceLock<DiskShortage>,
 }
 
 /// The counters of a recovery.
@@ -86,6 +96,28 @@ impl RecoveryProgress {
     /// Records the snapshot or index that the copy recovers from.
     pub fn comes_from(&self, origin: &IndexOrigin) {
         *self.origin.lock() = Some(origin.clone());
+    }
+
+    /// Makes the recovery ask this disk for room.
+    pub(crate) fn arrives_on(&self, room: &Arc<DiskRoom>) {
+        self.room.get_or_init(|| Arc::clone(room));
+    }
+
+    /// Reserves the room for `folder` to grow to `bytes`, until the result is dropped.
+    ///
+    /// # Errors
+    /// [`Error::DiskFull`] if there is none. No retry may follow once there is a [`Self::shortage`].
+    pub(crate) async fn reserve(&self, folder: &Path, bytes: u64) -> Result<Option<Reservation>> {
+        let Some(room) = self.room.get() else { return Ok(None) };
+        room.reserve(folder, bytes).await?.map_err(|shortage| {
+            self.shortage.get_or_init(|| shortage);
+            Error::DiskFull { reason: format!("the disk has no room for a shard of {}", format_bytes(bytes)) }
+        })
+    }
+
+    /// Returns the figures by which the copy does not fit, if it was refused.
+    pub(crate) fn shortage(&self) -> Option<DiskShortage> {
+        self.shortage.get().copied()
     }
 
     /// Starts or restarts the recovery.

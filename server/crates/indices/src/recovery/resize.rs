@@ -15,6 +15,7 @@ use tandem_common::settings::catalogue::GC_DELETES;
 use tandem_common::{Backoff, Error, IndexUuid, Result, blocking, log};
 use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, OpenShard};
+use tandem_state::allocation::sizes::source_shards;
 use tandem_state::{IndexMetadata, document_routing};
 
 /// The initial backoff while a source shard is unavailable. It doubles each time.
@@ -31,12 +32,6 @@ const SCRATCH: &str = "resize-source";
 
 /// Returns the parameters for opening a store.
 type Open<'a> = &'a (dyn Fn() -> Result<OpenShard> + Sync);
-
-/// Returns the source shards that hold the documents of a target shard. One shard count is a multiple of the other.
-fn source_shards(shard: u32, targets: u32, sources: u32) -> Range<u32> {
-    let first = shard * sources / targets.max(1);
-    first..first + (sources / targets.max(1)).max(1)
-}
 
 /// Builds the store of the primary `key` of `target` in its empty folder, and opens it. Waits while the source is unavailable.
 ///
@@ -122,7 +117,7 @@ impl Filling<'_> {
                 Err(error) => error,
             };
             failures += u32::from(!error.is_retryable());
-            if failures >= FAILURES_MAX {
+            if failures >= FAILURES_MAX || self.progress.shortage().is_some() {
                 return Err(error);
             }
             log::info!(index = self.target.name, shard = self.shard, %error, "retrying the source shard of a resize");

@@ -118,6 +118,7 @@ pub async fn copy_commit(
         move || received.expect(&path, &files)
     })
     .await?;
+    let _reservation = progress.reserve(&open.path, files.iter().fold(0, |sum, file| file.length.saturating_add(sum))).await?;
     let wanted: Vec<_> = stored.into_iter().zip(incoming).collect();
 
     // A failure deletes all that has arrived. So a repository that stops answering is waited for as long as the copy has taken so far.

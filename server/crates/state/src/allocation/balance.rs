@@ -8,6 +8,7 @@ use super::deciders::{Verdict, cluster_may_rebalance, is_overfull, may_allocate,
 use super::moves::Moves;
 use super::routing_nodes::{NodeView, RoutingNodes, Subject};
 use super::rules::Rules;
+use super::sizes;
 use super::survey::{Movable, Survey};
 use crate::facts::Facts;
 use crate::{ClusterState, IndexMetadata, IndexRouting, ShardRouting};
@@ -47,6 +48,7 @@ pub(crate) fn relocate(
     to: &NodeId,
 ) {
     let Some(source) = copies.get(position).filter(|copy| copy.is_started()) else { return };
+    routing_nodes.reserve(to, sizes::shard_bytes(copies));
     let target = source.target(to.clone(), facts.allocation_id());
     if let Some(count) = source.node.as_ref().and_then(|from| of_index.get_mut(from)) {
         *count = count.saturating_sub(1);

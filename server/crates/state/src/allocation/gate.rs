@@ -2,6 +2,7 @@
 //!
 //! After a restart or the loss of a zone thousands of copies wait, and each start of one must find the next. While an index, the nodes and
 //! the settings stay as they are, so do the nodes that refuse a copy. Only the weights of the others change, and how busy they are.
+//! Their room may shrink too. A command that lets it grow allocates every shard, which drops all gates.
 
 use super::balance::weight_of;
 use super::deciders::{RecoveryLimit, Verdict, may_allocate};
@@ -33,6 +34,8 @@ struct Candidate {
     has_failed: bool,
     /// The copies of the index that it has.
     of_index: usize,
+    /// The bytes that it would receive.
+    bytes_needed: u64,
 }
 
 impl Gate {
@@ -61,7 +64,8 @@ impl Gate {
         for (node, (id, view)) in routing_nodes.nodes.iter().enumerate() {
             if home.map_or_else(|| may_allocate(routing_nodes, subject, view) != Verdict::No, |home| home == id) {
                 let of_index = subject.of_index.get(id).copied().unwrap_or(0);
-                candidates.push(Candidate { node, has_failed: subject.failed_at() == Some(id), of_index });
+                let has_failed = subject.failed_at() == Some(id);
+                candidates.push(Candidate { node, has_failed, of_index, bytes_needed: subject.bytes_needed(id) });
             }
         }
         Some(Self { limit: RecoveryLimit::of(routing_nodes, subject)?, candidates })
@@ -69,7 +73,8 @@ impl Gate {
 
     /// Whether the node that the copy would go to is still too busy. `nodes` are the data nodes in the order of their ids.
     pub(super) fn is_closed(&self, nodes: &[&NodeView]) -> bool {
-        let lightest = self.candidates.iter().min_by_key(|one| (one.has_failed, weight_of(nodes[one.node].copies, one.of_index)));
+        let with_room = self.candidates.iter().filter(|one| nodes[one.node].has_room_for(one.bytes_needed));
+        let lightest = with_room.min_by_key(|one| (one.has_failed, weight_of(nodes[one.node].copies, one.of_index)));
         lightest.is_some_and(|one| self.limit.is_reached(nodes[one.node], nodes))
     }
 }

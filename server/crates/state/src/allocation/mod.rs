@@ -16,6 +16,7 @@ mod gate;
 mod moves;
 pub(crate) mod routing_nodes;
 pub(crate) mod rules;
+pub mod sizes;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -83,9 +84,11 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
         survey.update(state);
     }
     if survey.counts.unassigned.copies > 0 {
-        for changed in assign(state, scope, &mut survey, facts) {
+        let mut routing_nodes = survey.counts.clone().without_branches(state);
+        for changed in assign(state, scope, &mut routing_nodes, &mut survey, facts) {
             changed.apply(state);
         }
+        routing_nodes.store_arriving(state);
         // Relocation decisions need the counts from after the assignments.
         survey.update(state);
     }
@@ -94,6 +97,7 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
     // Such a move can make an even index uneven.
     survey.update(state);
     balance::rebalance(state, &mut routing_nodes, &mut survey, facts);
+    routing_nodes.store_arriving(state);
     survey.keep(state);
 }
 
@@ -128,7 +132,13 @@ impl ChangedShard {
 
 /// Assigns the unassigned copies that can be: by the names of their indices, and then those with a rank by that. A shard that goes on
 /// waiting is not copied, so nothing takes it for changed: after a restart thousands wait, and each start of one looks at their gates.
-fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &mut Facts) -> Vec<ChangedShard> {
+fn assign(
+    state: &ClusterState,
+    scope: Scope<'_>,
+    routing_nodes: &mut RoutingNodes,
+    survey: &mut Survey,
+    facts: &mut Facts,
+) -> Vec<ChangedShard> {
     match scope {
         Scope::All => survey.waiting = all_unknown(state),
         Scope::Index(uuid) | Scope::Shard(uuid, _) => {
@@ -138,7 +148,6 @@ fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &m
         }
     }
     let (waiting, mut changed) = (survey.waiting.clone(), Vec::new());
-    let mut routing_nodes = survey.counts.clone().without_branches(state);
     let mut nodes: Vec<&NodeView> = routing_nodes.nodes.values().collect();
     let mut in_order: Vec<_> = waiting.iter().collect();
     if routing_nodes.queued > 0 {
@@ -155,7 +164,7 @@ fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &m
         };
         let (mut of_index, mut waits, changed_before) = (RoutingNodes::of_index(&routing.shards), Vec::new(), changed.len());
         for (number, copies) in waiting_shards(&index.uuid, routing, scope) {
-            let (routing_nodes, of_index, waits) = (&mut routing_nodes, &mut of_index, &mut waits);
+            let (routing_nodes, of_index, waits) = (&mut *routing_nodes, &mut of_index, &mut waits);
             let resumes = state.resumes_first_copies(index);
             let mut allocation =
                 Allocation { index, resumes, number, copies: Cow::Borrowed(copies), routing_nodes, of_index, waits, facts };
@@ -167,7 +176,7 @@ fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &m
         }
         // An index in the scope is likely to change again before its gates are of use.
         if changed.len() == changed_before && !scope.has_part_of(&index.uuid) {
-            survey.waiting.insert(name.clone(), Gate::all_of(&routing_nodes, index, routing, &of_index, &waits));
+            survey.waiting.insert(name.clone(), Gate::all_of(routing_nodes, index, routing, &of_index, &waits));
         }
         nodes = routing_nodes.nodes.values().collect();
     }
@@ -411,6 +420,7 @@ impl Allocation<'_> {
 
     fn place(&mut self, position: usize, node: NodeId, id: AllocationId) {
         *self.of_index.entry(node.clone()).or_default() += 1;
+        self.routing_nodes.reserve(&node, sizes::bytes_needed(&self.copies, &self.copies[position], &node));
         self.copies.to_mut()[position].assign(node, id);
         self.routing_nodes.placed(&self.copies, &self.copies[position]);
     }

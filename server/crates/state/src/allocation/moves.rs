@@ -7,6 +7,7 @@ use super::balance::{is_downhill, weight_of};
 use super::deciders::{RecoveryLimit, is_full, refuses_at_any_load};
 use super::routing_nodes::{NodeView, RoutingNodes, Subject};
 use super::rules::Rules;
+use super::sizes;
 use crate::{IndexMetadata, IndexRouting};
 
 /// The moves of some copies of one index that are not refused for good. Nodes are given by their positions among the data nodes.
@@ -21,6 +22,7 @@ struct MovesOfCopy {
     /// For each node, whether it can take the copy.
     to: Vec<bool>,
     limit: RecoveryLimit,
+    bytes: u64,
 }
 
 impl Moves {
@@ -36,7 +38,7 @@ impl Moves {
             let from = nodes.keys().position(|id| subject.copy.node.as_ref() == Some(id))?;
             let limit = RecoveryLimit::of(routing_nodes, &subject)?;
             let to: Vec<bool> = nodes.values().map(|view| !refuses_at_any_load(routing_nodes, &subject, view)).collect();
-            to.contains(&true).then_some(MovesOfCopy { from, to, limit })
+            to.contains(&true).then_some(MovesOfCopy { from, to, limit, bytes: sizes::shard_bytes(subject.copies) })
         };
         let mut found = Vec::new();
         for (shard, copies) in (0u32..).zip(&routing.shards) {
@@ -61,7 +63,7 @@ impl Moves {
 
     fn can_begin_between(&self, rules: &Rules, nodes: &[&NodeView], is_useful: impl Fn(usize, usize) -> bool) -> bool {
         self.copies.iter().any(|copy| {
-            let has_room = |view: &NodeView| !copy.limit.is_reached(view, nodes) && !is_full(rules, view);
+            let has_room = |view: &NodeView| !copy.limit.is_reached(view, nodes) && !is_full(rules, view) && view.has_room_for(copy.bytes);
             (0..nodes.len()).any(|to| copy.to[to] && is_useful(copy.from, to) && has_room(nodes[to]))
         })
     }

@@ -1,8 +1,9 @@
 //! The deciders' view of the nodes: their shard copies and their ongoing recoveries.
 
 use super::rules::Rules;
+use super::sizes;
 use crate::recovery_order::RestoreWave;
-use crate::{ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, IndexMetadata, ShardRouting, UnassignedReason};
+use crate::{ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, DiskUsage, IndexMetadata, ShardRouting, UnassignedReason};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, NodeId, Settings};
 
@@ -25,6 +26,21 @@ pub(crate) struct NodeView {
     pub(crate) disk: Option<DiskPressure>,
     /// The fault for which its disk takes no documents.
     pub(crate) disk_fault: Option<DiskFault>,
+    /// `None` if its disk has not been measured, or the watermarks are off.
+    pub(crate) space: Option<NodeSpace>,
+}
+
+/// The disk of a node, with the bytes of further copies that it takes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct NodeSpace {
+    pub(crate) usage: DiskUsage,
+    pub(crate) room: u64,
+}
+
+impl NodeView {
+    pub(crate) fn has_room_for(&self, bytes: u64) -> bool {
+        self.space.is_none_or(|space| bytes <= space.room)
+    }
 }
 
 /// A number of copies, and how many of them are primaries.
@@ -79,6 +95,11 @@ impl Subject<'_> {
         self.copy.primary && !self.copy.is_assigned() && shard.is_some_and(|shard| shard.in_sync.is_empty())
     }
 
+    /// Returns the bytes that a node has to receive for the copy; 0 if they are few or unknown.
+    pub(crate) fn bytes_needed(&self, node: &NodeId) -> u64 {
+        sizes::bytes_needed(self.copies, self.copy, node)
+    }
+
     /// Returns the node where the copy last failed.
     pub(crate) fn failed_at(&self) -> Option<&NodeId> {
         self.copy.unassigned.as_ref().filter(|why| why.failed_attempts > 0).and_then(|why| why.last_node.as_ref())
@@ -91,7 +112,7 @@ impl Subject<'_> {
 }
 
 impl RoutingNodes {
-    /// Returns the nodes and the rules, with nothing counted.
+    /// Returns the nodes and the rules, with nothing counted and no space on their disks.
     pub(super) fn without_copies(state: &ClusterState) -> Self {
         let settings: Settings = state.effective_settings();
         let view = |node: &DiscoveryNode| NodeView {
@@ -104,6 +125,7 @@ impl RoutingNodes {
             first_wave: 0,
             disk: state.disks.get(&node.id).copied(),
             disk_fault: state.blocking_disk_fault(&node.id),
+            space: None,
         };
         let (rules, data) = (Rules::of(&settings), || state.nodes.values().filter(|node| node.is_data()));
         let count_values = |attribute: &String| {
@@ -129,7 +151,34 @@ impl RoutingNodes {
             let open = closed.is_empty() || !closed.contains(uuid);
             routing.shards.iter().for_each(|copies| routing_nodes.count(copies, open, 1));
         }
+        routing_nodes.read_space(state);
         routing_nodes
+    }
+
+    /// Takes the space on the disks from the state.
+    pub(super) fn read_space(&mut self, state: &ClusterState) {
+        let data_nodes = self.nodes.len();
+        for (id, view) in &mut self.nodes {
+            let usage = state.disk_usage.get(id).filter(|_| self.rules.disk);
+            view.space = usage.map(|usage| NodeSpace { usage: *usage, room: sizes::room(&self.rules.watermarks, usage, data_nodes) });
+        }
+    }
+
+    /// Counts the bytes of a copy that is allocated to a node as arriving there.
+    pub(crate) fn reserve(&mut self, node: &NodeId, bytes: u64) {
+        if let Some(space) = self.nodes.get_mut(node).and_then(|view| view.space.as_mut()) {
+            space.usage.arriving = space.usage.arriving.saturating_add(bytes);
+            space.room = space.room.saturating_sub(bytes);
+        }
+    }
+
+    /// Keeps the reservations in the state. They last until the disk is measured again, which a start of the copy does not do.
+    pub(crate) fn store_arriving(&self, state: &mut ClusterState) {
+        for (id, usage) in &mut state.disk_usage {
+            if let Some(space) = self.nodes.get(id).and_then(|view| view.space) {
+                usage.arriving = space.usage.arriving;
+            }
+        }
     }
 
     /// Leaves out the copies of branches, so that a rehearsal neither moves a real copy nor keeps one from its node.

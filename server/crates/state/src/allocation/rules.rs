@@ -1,6 +1,7 @@
 //! The allocation settings of the cluster, parsed.
 
 use super::filters::Filters;
+use super::watermarks::Watermarks;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::Settings;
 use tandem_common::settings::catalogue::{
@@ -113,6 +114,7 @@ pub(crate) struct Rules {
     /// The maximum number of copies per node; 0 or less for no limit.
     pub(crate) shards_per_node: i64,
     pub(crate) disk: bool,
+    pub(crate) watermarks: Watermarks,
     /// The watermarks as configured, for messages.
     pub(crate) disk_low: String,
     pub(crate) disk_high: String,
@@ -147,6 +149,7 @@ impl Rules {
             filters: Filters::of_cluster(settings),
             shards_per_node: TOTAL_SHARDS_PER_NODE.get(settings),
             disk: DISK_THRESHOLD.get(settings),
+            watermarks: Watermarks::new(settings),
             disk_low: DISK_LOW.get(settings),
             disk_high: DISK_HIGH.get(settings),
         }

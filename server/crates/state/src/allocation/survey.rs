@@ -41,7 +41,7 @@ impl fmt::Debug for AllocationCache {
 /// changes, and a step removes those for which it will have nothing to do until then.
 #[derive(Clone)]
 pub(super) struct Survey {
-    /// The nodes, their disks and the settings. If one of them changes, nothing is known any more.
+    /// The nodes, their watermark levels and the settings. If one of them changes, nothing is known any more.
     basis: Arc<RoutingNodes>,
     indices: SharedMap<String, Arc<IndexMetadata>>,
     routing: SharedMap<IndexUuid, Arc<IndexRouting>>,
@@ -95,6 +95,7 @@ impl Survey {
             *self = Self::of(state);
             return;
         }
+        self.counts.read_space(state);
         let indices = std::mem::replace(&mut self.indices, state.indices.clone());
         let routing = std::mem::replace(&mut self.routing, state.routing.clone());
         for name in state.indices.differing_keys(&indices) {

@@ -3,6 +3,7 @@
 mod cost;
 mod restores;
 mod shortcuts;
+mod sizes;
 
 pub(super) use cost::count_question;
 

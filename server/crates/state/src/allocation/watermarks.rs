@@ -1,87 +1,243 @@
-//! The disk watermarks.
+//! The disk watermarks, as margins of free space. Pure.
+//!
+//! A watermark that is set is obeyed as it is. A default one is a percentage, but of the node's data rather than of its disk, and at least
+//! a fixed headroom. So a dedicated disk keeps about what OpenSearch would leave free, and a little data still fit on a nearly full laptop.
+//! Until a disk has once been below such a margin, only the headroom is enforced: an upgrade must not block any writes.
 
-use crate::{DiskLevel, DiskPressure};
+use crate::{DiskLevel, DiskPressure, DiskUsage};
 use tandem_common::settings::SettingSource;
 use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW};
 use tandem_common::{Setting, units};
 
-struct Watermark {
-    setting: Setting<String>,
-    level: DiskLevel,
-    /// Caps the free bytes that the default watermark requires, since a percentage of a large disk is excessive. Ignored if the watermark
-    /// is set explicitly.
-    headroom: u64,
+/// The levels, from the mildest on.
+const LEVELS: [DiskLevel; 3] = [DiskLevel::Low, DiskLevel::High, DiskLevel::Flood];
+
+/// The watermarks of a cluster. The default value has none of them set.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Watermarks {
+    /// Those that are set, in the order of [`LEVELS`].
+    explicit: [Option<FreeSpace>; 3],
 }
 
-const WATERMARKS: [Watermark; 3] = [
-    Watermark { setting: DISK_FLOOD, level: DiskLevel::Flood, headroom: 2 << 30 },
-    Watermark { setting: DISK_HIGH, level: DiskLevel::High, headroom: 5 << 30 },
-    Watermark { setting: DISK_LOW, level: DiskLevel::Low, headroom: 10 << 30 },
-];
-
-/// Returns the highest watermark that a disk of `total` bytes has reached.
-pub fn pressure(settings: &impl SettingSource, total: u64, available: u64) -> Option<DiskPressure> {
-    if total == 0 {
-        return None;
-    }
-    let free_per_mille = u128::from(available) * 1_000 / u128::from(total);
-    let free_per_mille = u32::try_from(free_per_mille).unwrap_or(1_000);
-    let reached = |mark: &&Watermark| available < free_at(settings, mark, total);
-    WATERMARKS.iter().find(reached).map(|mark| DiskPressure { level: mark.level, free_per_mille })
+/// The free space that a setting asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FreeSpace {
+    PerMille(u64),
+    Bytes(u64),
 }
 
-/// Returns the free bytes below which a disk of `total` bytes has reached the watermark.
-fn free_at(settings: &impl SettingSource, mark: &Watermark, total: u64) -> u64 {
-    match mark.setting.explicit_text(settings) {
-        Some(text) => free_bytes(text, mark.setting.key, total),
-        None => free_bytes(mark.setting.default, mark.setting.key, total).min(mark.headroom),
+/// The margin of one watermark on one disk: a share of the node's data, within bounds.
+struct Margin {
+    data_per_mille: u64,
+    bytes_min: u64,
+    bytes_max: u64,
+}
+
+/// Returns the setting of a watermark, the thousandths that its default leaves free, and its headroom in bytes.
+fn definition(level: DiskLevel) -> (Setting<String>, u64, u64) {
+    match level {
+        DiskLevel::Low => (DISK_LOW, 150, 10 << 30),
+        DiskLevel::High => (DISK_HIGH, 100, 5 << 30),
+        DiskLevel::Flood => (DISK_FLOOD, 50, 2 << 30),
     }
 }
 
-/// Converts a watermark such as `85%`, `0.85` or `10gb` to the free bytes it requires.
-fn free_bytes(text: &str, key: &str, total: u64) -> u64 {
-    let share = |used_per_mille: u64| {
-        let free = u128::from(total) * u128::from(1_000u64.saturating_sub(used_per_mille)) / 1_000;
-        u64::try_from(free).unwrap_or(u64::MAX)
-    };
-    let number = |text: &str, factor: f64| {
-        text.trim().parse::<f64>().ok().filter(|n| (0.0..=1_000.0 / factor).contains(n)).map(|n| (n * factor) as u64)
-    };
-    if let Some(percent) = text.strip_suffix('%').and_then(|text| number(text, 10.0)) {
-        return share(percent);
+impl Watermarks {
+    /// Parses the watermarks that are set.
+    pub fn new(settings: &impl SettingSource) -> Self {
+        let explicit = |level| {
+            let (setting, ..) = definition(level);
+            setting.explicit_text(settings).map(|text| FreeSpace::parse(text, setting.key))
+        };
+        Self { explicit: LEVELS.map(explicit) }
     }
-    // Either a ratio of used space or a size of free space.
-    match number(text, 1_000.0) {
-        Some(fraction) => share(fraction),
-        None => units::parse_bytes(text, key).ok().and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0),
+
+    /// Returns the highest watermark that a disk has reached.
+    pub fn pressure(&self, disk: &DiskUsage) -> Option<DiskPressure> {
+        if disk.total == 0 {
+            return None;
+        }
+        let level = LEVELS.into_iter().rfind(|level| disk.available < self.margin_bytes(*level, disk))?;
+        let free_per_mille = u32::try_from(scaled(disk.available, 1_000, disk.total)).unwrap_or(1_000);
+        Some(DiskPressure { level, free_per_mille })
     }
+
+    /// Whether a disk has reached `level`, or a higher one.
+    pub fn has_reached(&self, level: DiskLevel, disk: &DiskUsage) -> bool {
+        self.pressure(disk).is_some_and(|pressure| pressure.level >= level)
+    }
+
+    /// Returns the highest watermark that a disk has passed without effect, because it has never been below it.
+    pub fn unenforced_level(&self, disk: &DiskUsage) -> Option<DiskLevel> {
+        let passed = self.pressure(&DiskUsage { enforced_from: Some(DiskLevel::Low), ..*disk })?.level;
+        (!self.has_reached(passed, disk)).then_some(passed)
+    }
+
+    /// Returns the mildest watermark whose whole margin is enforced once a disk has been seen like this.
+    pub fn enforced_from(&self, disk: &DiskUsage) -> Option<DiskLevel> {
+        // The settings are left out, so that removing one cannot block a disk that has never been below the default.
+        let passed = Self::default().pressure(&DiskUsage { enforced_from: Some(DiskLevel::Low), ..*disk });
+        let cleared = LEVELS.into_iter().find(|level| passed.is_none_or(|passed| passed.level < *level));
+
+        // The flood-stage block lasts until the high watermark. With only the headroom of that, it would come and go with each merge.
+        let is_default_flood = self.explicit[DiskLevel::Flood as usize].is_none();
+        let is_blocked = is_default_flood && disk.enforced_from.is_some() && self.has_reached(DiskLevel::Flood, disk);
+        [disk.enforced_from, cleared, is_blocked.then_some(DiskLevel::High)].into_iter().flatten().min()
+    }
+
+    /// Returns the free bytes below which a disk has reached a watermark.
+    pub fn margin_bytes(&self, level: DiskLevel, disk: &DiskUsage) -> u64 {
+        let margin = self.margin(level, disk);
+        scaled(disk.data, margin.data_per_mille, 1_000).min(margin.bytes_max).max(margin.bytes_min)
+    }
+
+    /// Returns how many more bytes of data a disk takes before it reaches `level` or a higher one. The margins grow with those bytes.
+    pub fn room_below(&self, level: DiskLevel, disk: &DiskUsage) -> u64 {
+        let room = |level: DiskLevel| {
+            let margin = self.margin(level, disk);
+            let beyond_share = disk.available.saturating_sub(scaled(disk.data, margin.data_per_mille, 1_000));
+            let by_share = scaled(beyond_share, 1_000, 1_000 + margin.data_per_mille);
+            by_share.max(disk.available.saturating_sub(margin.bytes_max)).min(disk.available.saturating_sub(margin.bytes_min))
+        };
+        LEVELS.into_iter().filter(|other| *other >= level).map(room).min().unwrap_or(0)
+    }
+
+    fn margin(&self, level: DiskLevel, disk: &DiskUsage) -> Margin {
+        let fixed = |bytes| Margin { data_per_mille: 0, bytes_min: bytes, bytes_max: bytes };
+        if let Some(explicit) = self.explicit[level as usize] {
+            return fixed(explicit.bytes(disk.total));
+        }
+        let (_, per_mille, headroom) = definition(level);
+        let of_disk = scaled(disk.total, per_mille, 1_000);
+        let bytes_min = of_disk.min(headroom);
+        if disk.enforced_from.is_none_or(|from| level < from) {
+            return fixed(bytes_min);
+        }
+
+        // Whoever sets the low watermark to 97 % means to fill the disk that far. So a default stays in proportion behind a milder
+        // watermark that is set.
+        let behind = |milder: DiskLevel| Some(scaled(self.explicit[milder as usize]?.bytes(disk.total), per_mille, definition(milder).1));
+        let bytes_max = LEVELS.into_iter().filter(|other| *other < level).filter_map(behind).fold(of_disk, u64::min);
+        Margin { data_per_mille: per_mille, bytes_min, bytes_max }
+    }
+}
+
+impl FreeSpace {
+    /// Parses a watermark such as `85%`, `0.85` or `10gb`.
+    fn parse(text: &str, key: &str) -> Self {
+        let used_per_mille = |text: &str, factor: f64| {
+            text.trim().parse::<f64>().ok().filter(|n| (0.0..=1_000.0 / factor).contains(n)).map(|n| (n * factor) as u64)
+        };
+        let percent = text.strip_suffix('%').and_then(|text| used_per_mille(text, 10.0));
+        // Otherwise it is either a ratio of used space or a size of free space.
+        match percent.or_else(|| used_per_mille(text, 1_000.0)) {
+            Some(used) => Self::PerMille(1_000u64.saturating_sub(used)),
+            None => Self::Bytes(units::parse_bytes(text, key).ok().and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0)),
+        }
+    }
+
+    fn bytes(self, total: u64) -> u64 {
+        match self {
+            Self::PerMille(free) => scaled(total, free, 1_000),
+            Self::Bytes(bytes) => bytes,
+        }
+    }
+}
+
+fn scaled(bytes: u64, times: u64, by: u64) -> u64 {
+    u64::try_from(u128::from(bytes) * u128::from(times) / u128::from(by)).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use DiskLevel::{Flood, High, Low};
     use tandem_common::Settings;
+
+    const GB: u64 = 1 << 30;
+
+    fn watermarks(set: Option<(DiskLevel, &str)>) -> Watermarks {
+        let mut settings = Settings::new();
+        if let Some((level, value)) = set {
+            settings.set(definition(level).0.key, value);
+        }
+        Watermarks::new(&settings)
+    }
+
+    /// All sizes are in gigabytes.
+    fn disk(total: f64, available: f64, data: f64) -> DiskUsage {
+        let [total, available, data] = [total, available, data].map(|size| (size * GB as f64) as u64);
+        DiskUsage { total, available, data, arriving: 0, enforced_from: Some(Low) }
+    }
 
     #[test]
     fn a_disk_has_reached_the_highest_watermark_that_applies() {
-        let gigabyte = 1u64 << 30;
-        let level = |key: Option<(&str, &str)>, total: u64, available: u64| {
-            let mut settings = Settings::new();
-            if let Some((key, value)) = key {
-                settings.set(key, value);
+        for (set, disk, expected) in [
+            // On a small disk the percentage of the disk applies.
+            (None, disk(10.0, 2.0, 8.0), None),
+            (None, disk(10.0, 1.4, 0.0), Some(Low)),
+            (None, disk(10.0, 0.9, 0.0), Some(High)),
+            (None, disk(10.0, 0.4, 0.0), Some(Flood)),
+            // With little data on a large disk, the headroom applies.
+            (None, disk(1_000.0, 20.0, 1.0), None),
+            (None, disk(1_000.0, 9.0, 1.0), Some(Low)),
+            // With much data, the percentage of the data applies.
+            (None, disk(1_000.0, 131.0, 869.0), None),
+            (None, disk(1_000.0, 130.0, 870.0), Some(Low)),
+            (None, disk(1_000.0, 90.0, 910.0), Some(High)),
+            (None, disk(1_000.0, 20.0, 980.0), Some(Flood)),
+            (None, disk(1_000.0, 20.0, 150.0), Some(Low)),
+            // Linked or compressed files can add up to more than the disk.
+            (None, disk(1_000.0, 151.0, 3_000.0), None),
+            (Some((Low, "85%")), disk(1_000.0, 100.0, 0.0), Some(Low)),
+            (Some((Low, "0.5")), disk(1_000.0, 400.0, 0.0), Some(Low)),
+            (Some((Flood, "500gb")), disk(1_000.0, 400.0, 0.0), Some(Flood)),
+            (Some((Flood, "99%")), disk(1_000.0, 20.0, 980.0), Some(High)),
+            // No default overtakes a milder watermark that is set.
+            (Some((Low, "97%")), disk(1_000.0, 31.0, 969.0), None),
+            (Some((Low, "97%")), disk(1_000.0, 19.0, 981.0), Some(High)),
+            (Some((High, "10gb")), disk(1_000.0, 11.0, 989.0), Some(Low)),
+            (None, disk(0.0, 0.0, 0.0), None),
+        ] {
+            assert_eq!(watermarks(set).pressure(&disk).map(|pressure| pressure.level), expected, "{set:?} {disk:?}");
+        }
+    }
+
+    #[test]
+    fn a_margin_only_warns_until_the_disk_has_once_been_below_it() {
+        let mut enforced_from = None;
+        for (available, expected, warning) in [
+            (20.0, None, Some(Flood)),
+            // The headroom is enforced on every disk.
+            (4.0, Some(High), Some(Flood)),
+            (1.0, Some(Flood), None),
+            (20.0, None, Some(Flood)),
+            (60.0, None, Some(High)),
+            (40.0, Some(Flood), None),
+            (60.0, Some(High), None),
+            (100.0, None, Some(Low)),
+            (200.0, None, None),
+            (100.0, Some(Low), None),
+        ] {
+            let mut disk = DiskUsage { enforced_from, ..disk(1_000.0, available, 1_000.0 - available) };
+            enforced_from = watermarks(None).enforced_from(&disk);
+            disk.enforced_from = enforced_from;
+            let level = watermarks(None).pressure(&disk).map(|pressure| pressure.level);
+            assert_eq!((level, watermarks(None).unenforced_level(&disk)), (expected, warning), "{available}");
+        }
+    }
+
+    #[test]
+    fn the_room_below_a_watermark_ends_where_it_is_reached() {
+        for set in [None, Some((Low, "97%")), Some((High, "50%")), Some((Flood, "300gb"))] {
+            for disk in [disk(1_000.0, 1_000.0, 0.0), disk(1_000.0, 600.0, 400.0), disk(1_000.0, 30.0, 1.0), disk(10.0, 9.0, 1.0)] {
+                for level in LEVELS {
+                    let watermarks = watermarks(set);
+                    let room = watermarks.room_below(level, &disk);
+                    assert!(room == 0 || !watermarks.has_reached(level, &disk.after_adding(room - 2)), "{set:?} {disk:?} {level:?}");
+                    assert!(watermarks.has_reached(level, &disk.after_adding(room + 2)), "{set:?} {disk:?} {level:?}");
+                }
             }
-            pressure(&settings, total, available).map(|pressure| pressure.level)
-        };
-        // On a small disk the percentage applies.
-        assert_eq!(level(None, 10 * gigabyte, 2 * gigabyte), None);
-        assert_eq!(level(None, 10 * gigabyte, 1_400 << 20), Some(DiskLevel::Low));
-        assert_eq!(level(None, 10 * gigabyte, 900 << 20), Some(DiskLevel::High));
-        assert_eq!(level(None, 10 * gigabyte, 400 << 20), Some(DiskLevel::Flood));
-        // On a large disk the headroom applies, unless the watermark is set explicitly.
-        assert_eq!(level(None, 1_000 * gigabyte, 20 * gigabyte), None);
-        assert_eq!(level(Some((DISK_LOW.key, "85%")), 1_000 * gigabyte, 100 * gigabyte), Some(DiskLevel::Low));
-        assert_eq!(level(Some((DISK_LOW.key, "0.5")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Low));
-        assert_eq!(level(Some((DISK_FLOOD.key, "500gb")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Flood));
-        assert_eq!(level(None, 0, 0), None);
+        }
     }
 }

@@ -73,7 +73,8 @@ impl CreateIndex {
         };
         replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
-        let routing = IndexRouting::unassigned(&index, &Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis), rank);
+        let mut routing = IndexRouting::unassigned(&index, &Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis), rank);
+        state.expect_resized_shards(&index, &mut routing);
         state.routing.insert(self.uuid.clone(), Arc::new(routing));
         state.indices.insert(self.name.clone(), Arc::new(index));
         if matches!(self.origin, IndexOrigin::Leader { .. }) {

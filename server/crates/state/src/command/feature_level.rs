@@ -33,6 +33,9 @@ impl Command {
         if matches!(self, Command::UpdateFaultyDisks(_)) {
             state.require_feature_level(feature_level::DISK_FAULTS, "the faults of disks")?;
         }
+        if matches!(self, Command::UpdateDiskUsage(_) | Command::ShardRefused(_)) {
+            state.require_feature_level(feature_level::DISK_USAGE, "the sizes of shards")?;
+        }
         if matches!(self, Command::Promotion(_)) {
             state.require_feature_level(feature_level::PROMOTION_RECORDS, "the records of promotions")?;
         }

@@ -103,6 +103,8 @@ impl Command {
                 | Command::NodeLeft(_)
                 | Command::ShardStarted(_)
                 | Command::ShardFailed(_)
+                | Command::ShardRefused(_)
+                | Command::UpdateDiskUsage(_)
                 | Command::UpdateFaultyDisks(_)
         )
     }

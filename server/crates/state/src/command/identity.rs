@@ -27,6 +27,7 @@ pub fn take_identity(state: &mut ClusterState, uuid: &str, facts: &mut Facts) {
     uuid.clone_into(&mut state.cluster_uuid);
     state.incarnations = Arc::default();
     state.disks.clear();
+    state.disk_usage.clear();
     state.faulty_disks.clear();
     state.unsafe_bootstrap = None;
     for node in std::mem::take(&mut state.nodes).keys() {

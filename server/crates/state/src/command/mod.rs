@@ -16,6 +16,7 @@ pub mod chunk;
 mod create_index;
 pub mod delay;
 mod delete_index;
+mod disk_usage;
 mod disks;
 mod faulty_disks;
 mod feature_level;
@@ -70,6 +71,7 @@ pub use changed::changed_by;
 pub use chunk::Chunk;
 pub use create_index::CreateIndex;
 pub use delete_index::DeleteIndex;
+pub use disk_usage::{DiskShortage, ShardRefused, UpdateDiskUsage};
 pub use disks::UpdateDisks;
 pub use faulty_disks::UpdateFaultyDisks;
 pub use fence_guard::FenceRelease;
@@ -118,6 +120,8 @@ pub enum Command {
     ShardStarted(ShardStarted),
     /// Marks a copy as failed.
     ShardFailed(ShardFailed),
+    /// Takes a copy from a node that has no room for it.
+    ShardRefused(Box<ShardRefused>),
     /// Updates cluster settings.
     UpdateClusterSettings(UpdateClusterSettings),
     /// Adopts the cluster settings from a new cluster manager's node configuration.
@@ -132,6 +136,8 @@ pub enum Command {
     PutTemplate(PutTemplate),
     /// Records which nodes are above a disk watermark.
     UpdateDisks(UpdateDisks),
+    /// Records the usage of disks and the sizes of shards.
+    UpdateDiskUsage(UpdateDiskUsage),
     /// Records which disks have a fault.
     UpdateFaultyDisks(UpdateFaultyDisks),
     /// Deletes templates.
@@ -248,6 +254,7 @@ impl Command {
             Command::PutMapping(_) | Command::ReplaceMapping(_) => ("HIGH", "put-mapping".into()),
             Command::ShardStarted(command) => ("URGENT", format!("shard-started [{}][{}]", command.uuid, command.shard)),
             Command::ShardFailed(command) => ("HIGH", format!("shard-failed [{}][{}]", command.uuid, command.shard)),
+            Command::ShardRefused(command) => ("HIGH", format!("shard-failed [{}][{}]", command.uuid, command.shard)),
             Command::UpdateClusterSettings(_) | Command::Configure(_) => ("IMMEDIATE", "cluster_update_settings".into()),
             Command::UpdateIndexSettings(_) => ("URGENT", "update-settings".into()),
             Command::UpdateAliases(_) => ("URGENT", "index-aliases".into()),
@@ -274,7 +281,7 @@ impl Command {
             Command::Alter(_) => ("URGENT", "alter-index".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateFaultyDisks(_) => ("IMMEDIATE", "fs-health-monitor".into()),
-            Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
+            Command::UpdateDisks(_) | Command::UpdateDiskUsage(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
             | Command::PauseReplication(_)
             | Command::ResumeReplication(_)
@@ -344,6 +351,7 @@ impl Command {
             Command::ReplaceMapping(command) => command.apply(state),
             Command::ShardStarted(command) => command.apply(state, facts),
             Command::ShardFailed(command) => command.apply(state, facts),
+            Command::ShardRefused(command) => command.apply(state, facts),
             Command::UpdateClusterSettings(command) => command.apply(state, facts),
             Command::Configure(command) => command.apply(state, facts),
             Command::UpdateIndexSettings(command) => command.apply(state, facts),
@@ -351,6 +359,7 @@ impl Command {
             Command::ChangeVotingExclusions(command) => command.apply(state),
             Command::UpdateFaultyDisks(command) => command.apply(state, facts),
             Command::UpdateDisks(command) => command.apply(state, facts),
+            Command::UpdateDiskUsage(command) => command.apply(state, facts),
             Command::PutTemplate(command) => command.apply(state),
             Command::DeleteTemplates(command) => command.apply(state),
             Command::SetIndexState(command) => command.apply(state, facts),

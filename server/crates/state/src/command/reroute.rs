@@ -253,6 +253,7 @@ impl RerouteCommand {
         let decisions = decide(&routing_nodes, &subject, &to);
         if decisions.iter().all(|decision| decision.verdict != Verdict::No) {
             relocate(&mut routing_nodes, facts, copies, &mut of_index, position, &to.id);
+            routing_nodes.store_arriving(state);
         }
         Ok(decisions)
     }
@@ -316,7 +317,7 @@ impl RerouteCommand {
 
     fn allocate_replica(&self, state: &mut ClusterState, facts: &mut Facts, (name, shard): (&str, u32), node: &str) -> Outcome {
         let (index, node) = self.shard_and_node(state, (name, shard), node)?;
-        let routing_nodes = RoutingNodes::of(state);
+        let mut routing_nodes = RoutingNodes::of(state);
         let of_index = RoutingNodes::of_index(state.shards(&index.uuid));
         let copies = copies_of(state, &index.uuid, shard).map_err(always)?;
         if !copies.iter().any(|copy| copy.primary && copy.is_assigned()) {
@@ -337,7 +338,9 @@ impl RerouteCommand {
             let at_home = copy.unassigned.as_ref().is_some_and(|why| why.last_node.as_ref() == Some(&node.id));
             let in_sync = |id: &tandem_common::AllocationId| at_home && shards.is_some_and(|shard| shard.in_sync.contains(id));
             let id = copy.allocation_id.clone().filter(in_sync).unwrap_or_else(|| facts.allocation_id());
+            routing_nodes.reserve(&node.id, subject.bytes_needed(&node.id));
             copies[position].assign(node.id, id);
+            routing_nodes.store_arriving(state);
         }
         Ok(decisions)
     }

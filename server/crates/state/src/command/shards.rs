@@ -123,6 +123,7 @@ impl ShardStarted {
         copy.session = Some(self.session);
         copy.unassigned = None;
         copy.rank = None;
+        copy.bytes_on_nodes.clear();
         let from_disk = copy.primary;
         let mut new_term = copy.primary;
         let replaced = copy.relocates.take();

@@ -39,6 +39,7 @@ pub fn apply(state: &mut ClusterState, facts: &mut Facts) {
         unassign_all(state, node, UnassignedReason::NodeLeft, "the cluster was bootstrapped from one node", facts);
     }
     state.disks.clear();
+    state.disk_usage.clear();
     state.faulty_disks.clear();
     state.voting_exclusions.clear();
     // Other copies and followers may have seen terms that this node has missed.

@@ -41,11 +41,11 @@ settings! {
     ALLOCATION_REQUIRE: String = "cluster.routing.allocation.require.*", "", Text;
     /// Enables the disk watermarks.
     DISK_THRESHOLD: bool = "cluster.routing.allocation.disk.threshold_enabled", "true", Bool;
-    /// Low watermark: no shard is allocated to a node above it. The default also requires less than 10gb free.
+    /// Low watermark: no shard is allocated to a node above it. The default also requires less free than 10gb or 15% of its data.
     DISK_LOW: String = "cluster.routing.allocation.disk.watermark.low", "85%", Text;
-    /// High watermark: shards are relocated from a node above it. The default also requires less than 5gb free.
+    /// High watermark: shards are relocated from a node above it. The default also requires less free than 5gb or 10% of its data.
     DISK_HIGH: String = "cluster.routing.allocation.disk.watermark.high", "90%", Text;
-    /// Flood stage: indices with a shard on a node above it refuse writes. The default also requires less than 2gb free.
+    /// Flood stage: indices with a shard on a node above it refuse writes. The default also requires less free than 2gb or 5% of its data.
     DISK_FLOOD: String = "cluster.routing.allocation.disk.watermark.flood_stage", "95%", Text;
     /// How often disk usage is checked.
     DISK_CHECK_INTERVAL: Option<Duration> = "cluster.info.update.interval", "30s", Time;

@@ -172,6 +172,16 @@ pub(super) struct FsJson {
     total: DiskJson,
     data: Vec<DataPathJson>,
     io_stats: IoStatsJson,
+    tandem: Option<OwnFsJson>,
+}
+
+/// What the default watermarks of a node depend on.
+#[response]
+struct OwnFsJson {
+    /// The size of its shards, closed ones included.
+    data_in_bytes: u64,
+    /// The mildest watermark that the disk has once been below: `low`, `high` or `flood_stage`.
+    watermarks_enforced_from: Option<&'static str>,
 }
 
 #[response]
@@ -198,7 +208,7 @@ struct DeviceJson {
 }
 
 impl FsJson {
-    pub(super) fn of(NodeStats { timestamp, disk, volume, .. }: &NodeStats) -> Self {
+    pub(super) fn of(NodeStats { timestamp, disk, volume, data_bytes, margins_enforced_from, .. }: &NodeStats) -> Self {
         let data = DataPathJson {
             sizes: DiskJson::of(disk.total, disk.available),
             path: disk.path.clone(),
@@ -210,7 +220,9 @@ impl FsJson {
             devices: device.map(|device| vec![DeviceJson { transfers: TransfersJson::of(device), device_name: device.name.clone() }]),
             total: device.map(TransfersJson::of),
         };
-        Self { timestamp: *timestamp, total: DiskJson::of(disk.total, disk.available), data: vec![data], io_stats }
+        let watermarks_enforced_from = margins_enforced_from.map(|level| level.as_str());
+        let tandem = data_bytes.map(|data_in_bytes| OwnFsJson { data_in_bytes, watermarks_enforced_from });
+        Self { timestamp: *timestamp, total: DiskJson::of(disk.total, disk.available), data: vec![data], io_stats, tandem }
     }
 }
 

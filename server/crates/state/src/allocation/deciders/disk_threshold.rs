@@ -1,10 +1,12 @@
 //! A node above the low disk watermark gets no more copies, except new primaries. Above the high watermark, its copies move away. The
-//! cluster manager reports disk usage as watermark levels. A disk that takes no writes gets no copy while another does.
+//! cluster manager reports disk usage as watermark levels. A disk that takes no writes gets no copy while another does. Nor does a node get
+//! a copy that would take it above the high watermark, together with those that are arriving.
 
 use super::{LazyDecision, no, yes};
-use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
+use crate::allocation::routing_nodes::{NodeSpace, NodeView, RoutingNodes, Subject};
 use crate::{DiskLevel, DiskPressure, IndexMetadata};
 use tandem_common::settings::catalogue::{DISK_HIGH, DISK_LOW};
+use tandem_common::units::format_bytes;
 
 pub(super) fn may_move(routing_nodes: &RoutingNodes, _: &IndexMetadata) -> bool {
     routing_nodes.nodes.values().any(|view| view.disk.is_some())
@@ -16,22 +18,54 @@ pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject
     {
         return no(move || format!("the disk of the node {fault}"));
     }
+    let bytes = subject.bytes_needed(&node.node.id);
+    let too_small = node.space.filter(|_| !node.has_room_for(bytes));
     if let Some(said) = not_looked_at(routing_nodes) {
-        return said;
+        return too_small
+            .map_or(said, |space| no(move || format!("the shard does not fit on the only data node {}", figures(space, bytes))));
     }
-    let Some(disk) = node.disk else { return yes(|| "enough disk for shard on node".into()) };
-    if disk.level >= DiskLevel::High {
+
+    if let Some(disk) = node.disk.filter(|disk| disk.level >= DiskLevel::High) {
         let high = &routing_nodes.rules.disk_high;
         return no(move || above("high", DISK_HIGH.key, high, disk));
     }
-    if subject.is_new_primary() {
+    if let Some(disk) = node.disk.filter(|_| !subject.is_new_primary()) {
+        let low = &routing_nodes.rules.disk_low;
+        return no(move || above("low", DISK_LOW.key, low, disk));
+    }
+    if let Some(space) = too_small {
+        return no(move || would_be_above_high(routing_nodes, space, bytes));
+    }
+
+    if node.disk.is_some() {
         return yes(|| {
             "the node is above the low watermark, but less than the high watermark, and this primary shard has never been allocated before"
                 .into()
         });
     }
-    let low = &routing_nodes.rules.disk_low;
-    no(move || above("low", DISK_LOW.key, low, disk))
+    let Some(NodeSpace { usage, .. }) = node.space.filter(|_| bytes > 0) else { return yes(|| "enough disk for shard on node".into()) };
+    yes(move || {
+        let free = usage.available.saturating_sub(usage.arriving);
+        let [free, size, left] = [free, bytes, free.saturating_sub(bytes)].map(format_bytes);
+        format!("enough disk for shard on node, free: [{free}], shard size: [{size}], free after allocating shard: [{left}]")
+    })
+}
+
+fn would_be_above_high(routing_nodes: &RoutingNodes, space: NodeSpace, bytes: u64) -> String {
+    let rules = &routing_nodes.rules;
+    let afterwards = space.usage.after_adding(space.usage.arriving.saturating_add(bytes));
+    format!(
+        "allocating the shard to this node will bring the node above the high watermark cluster setting [{DISK_HIGH}={}] and cause it to \
+         have less than the minimum required [{}] of free space {}",
+        rules.disk_high,
+        format_bytes(rules.watermarks.margin_bytes(DiskLevel::High, &afterwards)),
+        figures(space, bytes)
+    )
+}
+
+fn figures(NodeSpace { usage, .. }: NodeSpace, bytes: u64) -> String {
+    let arriving = if usage.arriving > 0 { format!(", arriving shards: [{}]", format_bytes(usage.arriving)) } else { String::new() };
+    format!("(free: [{}], estimated shard size: [{}]{arriving})", format_bytes(usage.available), format_bytes(bytes))
 }
 
 pub(super) fn remain<'a>(routing_nodes: &'a RoutingNodes, _: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {

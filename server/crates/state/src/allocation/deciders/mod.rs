@@ -3,8 +3,8 @@
 //! - *What it is*: the list [`DECIDERS`], and the functions that evaluate it.
 //! - *Types to know*: [`Decision`], [`Subject`], [`RoutingNodes`].
 //! - **Invariants**: deciders are pure and independent, and the most severe verdict wins. Names and explanations match OpenSearch's.
-//!   Only `throttling` throttles an allocation, and only it and the cluster's `shards_limit` read the counts of a node: `gate`, `moves` and
-//!   `survey` rely on that.
+//!   Only `throttling` throttles an allocation, only it and the cluster's `shards_limit` read the counts of a node, and only
+//!   `disk_threshold` reads its space, to refuse a copy for which it has no room: `gate`, `moves` and `survey` rely on that.
 //! - *How it fails*: it does not.
 //! - *How it is tested*: a table of cases for each decider.
 
@@ -145,9 +145,10 @@ pub(crate) fn may_allocate(routing_nodes: &RoutingNodes, subject: &Subject<'_>, 
     worst
 }
 
-/// Whether a node refuses a copy however few copies and recoveries it has.
+/// Whether a node refuses a copy however few copies and recoveries it has, and however much room.
 pub(crate) fn refuses_at_any_load(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> bool {
-    let emptied = is_full(&routing_nodes.rules, node).then(|| NodeView { copies: 0, ..node.clone() });
+    let is_loaded = is_full(&routing_nodes.rules, node) || !node.has_room_for(subject.bytes_needed(&node.node.id));
+    let emptied = is_loaded.then(|| NodeView { copies: 0, space: None, ..node.clone() });
     may_allocate(routing_nodes, subject, emptied.as_ref().unwrap_or(node)) == Verdict::No
 }
 

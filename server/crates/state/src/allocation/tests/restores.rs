@@ -42,7 +42,7 @@ fn narrow_cluster(nodes: &[&str]) -> ClusterState {
     state
 }
 
-fn restore(state: &mut ClusterState, described: &[&str], closed: &[&str]) {
+pub(super) fn restore(state: &mut ClusterState, described: &[&str], closed: &[&str]) {
     let repository = RepositoryMetadata { kind: "fs".into(), settings: Settings::new() };
     let archive = FromArchive {
         point: ArchivePoint { timeline: "t".into(), mark: 1, at_millis: 0, tag: 0, is_full: true },

@@ -1,9 +1,13 @@
 //! Seeded commands, each of which [`apply_at`] compares with an allocation that looks at every index.
 
+use super::sizes::{MB, disk};
 use super::{apply_at, cluster, create, join, leave, set, settle, start_one, starts};
 use crate::allocation::routing_nodes::RoutingNodes;
 use crate::allocation::survey::Survey;
-use crate::command::{Command, DeleteIndex, Facts, Reroute, SetIndexState, ShardFailed, UpdateDisks, UpdateIndexSettings};
+use crate::command::{
+    Command, DeleteIndex, DiskShortage, Facts, Reroute, SetIndexState, ShardFailed, ShardRefused, ShardStarted, UpdateDiskUsage,
+    UpdateDisks, UpdateIndexSettings,
+};
 use crate::{ClusterState, CopyState, DiskLevel, DiskPressure, IndexState};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, NodeId, Settings};
@@ -42,9 +46,23 @@ impl Dice {
 }
 
 /// Makes one change. Most are starts of copies, so that the cluster also comes to rest.
-fn step(state: &mut ClusterState, dice: &mut Dice) {
+fn step(state: &mut ClusterState, dice: &mut Dice, has_sizes: bool) {
     let (node, name, starts) = (dice.pick(&NODES), format!("i{}", dice.below(12)), starts(state));
     let uuids = vec![IndexUuid(name.clone())];
+    if has_sizes && dice.below(6) == 0 {
+        let disk = disk(dice.pick(&[0, 100, 300, 1_000]));
+        let command = if starts.is_empty() || dice.below(3) > 0 {
+            let sizes = |uuid: &IndexUuid| (uuid.clone(), vec![(dice.below(3) as u32, dice.pick(&[0, 40 * MB, 90 * MB, 200 * MB]))]);
+            let shards = state.routing.keys().map(sizes).collect();
+            let leftovers = vec![(IndexUuid(name), 0, NodeId(node.into()), 80 * MB)];
+            Command::UpdateDiskUsage(UpdateDiskUsage { disks: [(NodeId(node.into()), disk)].into(), shards, leftovers })
+        } else {
+            let ShardStarted { uuid, shard, allocation_id, .. } = dice.pick(&starts);
+            let shortage = DiskShortage { shard_bytes: 200 * MB, present_bytes: dice.pick(&[0, 150 * MB]), disk };
+            Command::ShardRefused(Box::new(ShardRefused { uuid, shard, allocation_id, shortage }))
+        };
+        return apply_at(state, &command, 1_000).unwrap();
+    }
     let command = match dice.below(if starts.is_empty() { 12 } else { 60 }) {
         0..=4 if !state.indices.contains_key(&name) => return create(state, &name, 1 + dice.below(4), dice.below(3)),
         0 => Command::DeleteIndex(DeleteIndex { uuids }),
@@ -81,14 +99,14 @@ fn step(state: &mut ClusterState, dice: &mut Dice) {
 #[ignore = "ci"]
 fn what_an_allocation_remembers_changes_no_decision() {
     let (mut steps_with_gates, mut steps_with_forced_moves, mut steps_with_rebalances) = (0, 0, 0);
-    for seed in 0..12 {
+    for seed in 0..24 {
         let (mut state, mut dice) = (cluster(&NODES), Dice(Facts::new(seed, 0)));
         for limit in ["node_concurrent_recoveries", "node_initial_primaries_recoveries", "node_initial_replicas_recoveries"] {
             set(&mut state, &format!("cluster.routing.allocation.{limit}"), "1");
         }
         (0..8).for_each(|number| create(&mut state, &format!("i{number}"), 1 + number % 3, 1));
         for _ in 0..300 {
-            step(&mut state, &mut dice);
+            step(&mut state, &mut dice, seed >= 12);
             let survey = Survey::take(&mut state.clone());
             assert_eq!(survey.counts, RoutingNodes::of(&state), "seed {seed}");
             steps_with_gates += usize::from(survey.waiting.values().flatten().any(|gates| !gates.is_empty()));
