@@ -242,6 +242,12 @@ impl ShardRouting {
         self.unassigned = Some(Unassigned { last_node, failed_attempts: why.failed_attempts + failed, ..why });
     }
 
+    /// Whether two lists of copies are equal but for their sizes, which change while no copy does.
+    pub fn are_placed_alike(one: &[Self], other: &[Self]) -> bool {
+        let without_sizes = |copy: &Self| Self { shard_bytes: 0, bytes_on_nodes: BTreeMap::new(), ..copy.clone() };
+        one == other || one.iter().map(without_sizes).eq(other.iter().map(without_sizes))
+    }
+
     /// Whether it is started.
     pub fn is_started(&self) -> bool {
         self.state == CopyState::Started
@@ -300,6 +306,12 @@ impl IndexRouting {
         let mut copies = vec![ShardRouting { rank, ..ShardRouting::unassigned(true, why.clone()) }];
         copies.extend((0..index.number_of_replicas()).map(|_| ShardRouting::unassigned(false, why.clone())));
         Self { index: index.name.clone(), shards: vec![copies; index.shards.len()] }
+    }
+
+    /// Whether two routing tables are equal but for the sizes of their shards.
+    pub fn is_placed_like(&self, other: &Self) -> bool {
+        self.shards.len() == other.shards.len()
+            && self.shards.iter().zip(&other.shards).all(|(one, other)| ShardRouting::are_placed_alike(one, other))
     }
 
     /// Returns the rank of the index while any of its primaries has one.

@@ -91,7 +91,8 @@ async fn follow_moves(
         }
         let is_open = |now: &ClusterState| now.index_by_uuid(&index.uuid).is_some_and(|index| index.state != IndexState::Close);
         let before = state.copies(&index.uuid, number);
-        let has_changed = |now: &ClusterState| (!is_open(now) || now.copies(&index.uuid, number) != before).then_some(());
+        let has_changed =
+            |now: &ClusterState| (!is_open(now) || !ShardRouting::are_placed_alike(now.copies(&index.uuid, number), before)).then_some(());
         if services.cluster.wait_for(&context.within(context.remaining().min(MOVE_WAIT)), has_changed).await.is_none() {
             break;
         }

@@ -104,7 +104,9 @@ pub(super) async fn sum(services: &Services) -> Result<ShardStats> {
 /// Whether other copies may serve in the state `now` than in `before`. Most changes of an index, such as a new field, leave them alone.
 fn may_serve_others(now: &ClusterState, before: &ClusterState) -> bool {
     let is_open = |state: &ClusterState, uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| index.state == IndexState::Open);
-    now.changed_since(before).iter().any(|uuid| now.shards(uuid) != before.shards(uuid) || is_open(now, uuid) != is_open(before, uuid))
+    let is_placed_alike =
+        |uuid: &IndexUuid| now.routing.get(uuid).zip(before.routing.get(uuid)).is_some_and(|(one, other)| one.is_placed_like(other));
+    now.changed_since(before).iter().any(|uuid| !is_placed_alike(uuid) || is_open(now, uuid) != is_open(before, uuid))
 }
 
 /// Starts the task that takes note of new copies, and lets go of those that are gone.

@@ -124,14 +124,14 @@ impl Plan {
 }
 
 /// Whether the trials of one state stand for another. Mappings, moments and the progress of policies change all the time, and do not count.
-/// Nor does the branch of a rehearsal.
+/// Nor do the sizes of shards, or the branch of a rehearsal.
 pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
     let is_same_index = |one: &IndexMetadata, other: &IndexMetadata| {
         let routing = tried.routing.get(&one.uuid).zip(now.routing.get(&one.uuid));
         one.uuid == other.uuid
             && one.state == other.state
             && is_same(&one.settings, &other.settings)
-            && routing.is_none_or(|(before, after)| is_same(before, after))
+            && routing.is_none_or(|(before, after)| Arc::ptr_eq(before, after) || before.is_placed_like(after))
     };
     let is_same_group = |one: &Group, other: &Group| one.epoch == other.epoch && one.is_followed() == other.is_followed();
     tried.version == now.version
@@ -179,6 +179,8 @@ fn are_alike<K: Ord, T>(one: &BTreeMap<K, Arc<T>>, other: &BTreeMap<K, Arc<T>>, 
 mod tests {
     use super::*;
     use serde_json::json;
+    use tandem_common::{IndexUuid, NodeId};
+    use tandem_state::{IndexOrigin, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 
     #[test]
     fn a_new_pipeline_or_setting_outdates_the_trials_and_a_new_version_alone_does_not() {
@@ -187,5 +189,37 @@ mod tests {
         with_pipeline.ingest_pipelines.insert("p".into(), Arc::new(json!({})));
         with_setting.transient.set("cluster.max_shards_per_node", "1");
         assert_eq!([later(), with_pipeline, with_setting].map(|now| stands_for(&tried, &now)), [true, false, false]);
+    }
+
+    #[test]
+    fn a_copy_that_moves_outdates_the_trials_and_its_size_does_not() {
+        let index = Arc::new(IndexMetadata {
+            name: "i".into(),
+            uuid: IndexUuid("u".into()),
+            creation_date: 0,
+            state: IndexState::Open,
+            settings: Arc::default(),
+            settings_version: 1,
+            mapping: Arc::default(),
+            aliases: BTreeMap::new(),
+            aliases_version: 1,
+            origin: IndexOrigin::Empty,
+            shards: Vec::new(),
+            rollover_info: BTreeMap::new(),
+            own_filters: Vec::new(),
+            shared_settings: Default::default(),
+            stays_replicated: false,
+        });
+        let state_with = |version, copy: ShardRouting| {
+            let mut state = ClusterState { version, ..ClusterState::default() };
+            state.indices.insert(index.name.clone(), Arc::clone(&index));
+            state.routing.insert(index.uuid.clone(), Arc::new(IndexRouting { index: index.name.clone(), shards: vec![vec![copy]] }));
+            state
+        };
+        let copy = ShardRouting::unassigned(true, Unassigned::new(UnassignedReason::IndexCreated, 0));
+        let grown = ShardRouting { shard_bytes: 2, bytes_on_nodes: [(NodeId("a".into()), 1)].into(), ..copy.clone() };
+        let moved = ShardRouting { node: Some(NodeId("a".into())), ..copy.clone() };
+        let tried = state_with(0, copy);
+        assert_eq!([grown, moved].map(|copy| stands_for(&tried, &state_with(1, copy))), [true, false]);
     }
 }
