@@ -83,3 +83,26 @@ fn no_kind_of_copy_begins_on_a_disk_that_is_too_small_and_all_do_once_it_has_roo
         own["data_in_bytes"].as_u64() > Some(16 << 20) && own["watermarks_enforced_from"] == "low"
     });
 }
+
+#[test]
+#[ignore = "ci: needs root, for a small disk"]
+fn a_shrink_that_is_refused_halfway_leaves_no_files() {
+    // No poll tells the size beforehand.
+    let settings = [
+        "cluster.info.update.interval=1h",
+        "cluster.routing.allocation.disk.watermark.low=1b",
+        "cluster.routing.allocation.disk.watermark.high=51mb",
+    ];
+    let cluster = TestCluster::start_as(NODE, "shrink", 2, &Plan { settings: &settings, small_disks: 1, ..Plan::default() });
+    let [large, small] = &cluster.nodes[..] else { unreachable!() };
+    std::fs::write(small.disk().unwrap().folder().join("ballast"), vec![1; (available_bytes(small) - FREE_BYTES) as usize]).unwrap();
+    let on = |node: &TestNode, shards: u32| json!({"index.number_of_shards": shards, "index.number_of_replicas": 0, "index.routing.allocation.require._name": node.name()});
+
+    load(large, &on(large, 3));
+    large.must(200, "PUT", "/large/_settings", Some(&json!({"blocks.write": true})));
+    large.must(200, "PUT", "/large/_shrink/shrunk?wait_for_active_shards=0", Some(&json!({"settings": on(small, 1)})));
+    await_refusal(large, "shrunk", true);
+    let settings = large.must(200, "GET", "/shrunk/_settings", None);
+    let folder = small.data().join("indices").join(settings["shrunk"]["settings"]["index"]["uuid"].as_str().unwrap());
+    assert!(folder.exists() && !folder.join("0").exists());
+}

@@ -21,7 +21,7 @@ pub struct RecoveryProgress {
     /// The disk that it must fit on. A copy that the cluster has not allocated, such as that of a check, has none.
     room: OnceLock<Arc<DiskRoom>>,
     /// Why it does not fit. The recovery ends then.
-    shortage: OnceLock<DiskShortage>,
+    shortage: Mutex<Option<DiskShortage>>,
 }
 
 /// The counters of a recovery.
@@ -110,14 +110,19 @@ impl RecoveryProgress {
     pub(crate) async fn reserve(&self, folder: &Path, bytes: u64) -> Result<Option<Reservation>> {
         let Some(room) = self.room.get() else { return Ok(None) };
         room.reserve(folder, bytes).await?.map_err(|shortage| {
-            self.shortage.get_or_init(|| shortage);
+            self.set_shortage(shortage);
             Error::DiskFull { reason: format!("the disk has no room for a shard of {}", format_bytes(bytes)) }
         })
     }
 
     /// Returns the figures by which the copy does not fit, if it was refused.
     pub(crate) fn shortage(&self) -> Option<DiskShortage> {
-        self.shortage.get().copied()
+        *self.shortage.lock()
+    }
+
+    /// Sets the figures that the refusal of the copy reports.
+    pub(crate) fn set_shortage(&self, shortage: DiskShortage) {
+        *self.shortage.lock() = Some(shortage);
     }
 
     /// Starts or restarts the recovery.

@@ -5,6 +5,7 @@
 
 use super::copy::{CALL_LIMIT, Copying, EarlierAttempts};
 use super::progress::RecoveryProgress;
+use crate::disk_usage::bytes_under;
 use crate::{IndicesService, ShardKey};
 use std::ops::Range;
 use std::path::Path;
@@ -15,8 +16,9 @@ use tandem_common::settings::catalogue::GC_DELETES;
 use tandem_common::{Backoff, Error, IndexUuid, Result, blocking, log};
 use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, OpenShard};
-use tandem_state::allocation::sizes::source_shards;
-use tandem_state::{IndexMetadata, document_routing};
+use tandem_state::allocation::sizes::{shard_bytes, source_shards};
+use tandem_state::command::DiskShortage;
+use tandem_state::{DiskUsage, IndexMetadata, document_routing};
 
 /// The initial backoff while a source shard is unavailable. It doubles each time.
 const RETRY_FIRST: Duration = Duration::from_millis(50);
@@ -38,6 +40,23 @@ type Open<'a> = &'a (dyn Fn() -> Result<OpenShard> + Sync);
 /// # Errors
 /// The source is gone or damaged, or its documents do not fit into one shard.
 pub(crate) async fn fill(
+    indices: &IndicesService,
+    key: &ShardKey,
+    target: &IndexMetadata,
+    source: &IndexUuid,
+    open: Open<'_>,
+) -> Result<Arc<IndexShard>> {
+    let built = Box::pin(build(indices, key, target, source, open)).await;
+    // The next attempt starts anew, so allocation must not take these files for a part of it.
+    if built.is_err()
+        && let Err(error) = remove(&indices.shard_folder(key)).await
+    {
+        log::warn!(index = target.name, shard = key.1, %error, "the files of a failed resize were not removed");
+    }
+    built
+}
+
+async fn build(
     indices: &IndicesService,
     key: &ShardKey,
     target: &IndexMetadata,
@@ -116,8 +135,16 @@ impl Filling<'_> {
                 Ok(store) => return Ok(store),
                 Err(error) => error,
             };
+            if let Some(shortage) = self.progress.shortage() {
+                // This is measured before the store is closed, which frees space that the next attempt would take again.
+                let folder = self.indices.shard_folder(&(self.target.uuid.clone(), self.shard));
+                let built_bytes = blocking::run(move || Ok(bytes_under(&folder))).await?;
+                let expected_bytes = shard_bytes(self.indices.cluster.state().copies(&self.target.uuid, self.shard));
+                self.progress.set_shortage(shortage_of_target(shortage, built_bytes, expected_bytes));
+                return Err(error);
+            }
             failures += u32::from(!error.is_retryable());
-            if failures >= FAILURES_MAX || self.progress.shortage().is_some() {
+            if failures >= FAILURES_MAX {
                 return Err(error);
             }
             log::info!(index = self.target.name, shard = self.shard, %error, "retrying the source shard of a resize");
@@ -153,6 +180,13 @@ impl Filling<'_> {
     }
 }
 
+/// Turns the shortage for one source shard into that for the whole target, once the `built_bytes` in its folder are removed.
+fn shortage_of_target(source: DiskShortage, built_bytes: u64, expected_bytes: u64) -> DiskShortage {
+    let needed_bytes = source.shard_bytes.saturating_sub(source.present_bytes).saturating_add(built_bytes);
+    let disk = DiskUsage { available: source.disk.available.saturating_add(built_bytes), ..source.disk };
+    DiskShortage { shard_bytes: needed_bytes.max(expected_bytes), present_bytes: 0, disk }
+}
+
 async fn remove(folder: &Path) -> Result<()> {
     let folder = folder.to_owned();
     blocking::run(move || Ok(fs::remove_folder(&folder)?)).await
@@ -161,6 +195,22 @@ async fn remove(folder: &Path) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refusal_counts_what_was_built_and_never_lowers_the_expected_size() {
+        let shortage = |shard_bytes, present_bytes, available| DiskShortage {
+            shard_bytes,
+            present_bytes,
+            disk: DiskUsage { available, ..DiskUsage::default() },
+        };
+        for (source, built_bytes, expected_bytes, target) in [
+            (shortage(60, 0, 50), 120, 0, shortage(180, 0, 170)),
+            (shortage(60, 5, 50), 125, 0, shortage(180, 0, 175)),
+            (shortage(60, 0, 50), 0, 240, shortage(240, 0, 50)),
+        ] {
+            assert_eq!(shortage_of_target(source, built_bytes, expected_bytes), target);
+        }
+    }
 
     #[test]
     fn a_target_shard_reads_the_source_shards_with_its_slots() {
