@@ -7,18 +7,16 @@ use crate::{IndicesService, ShardKey};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, fs};
 use tandem_common::{IndexUuid, Result, blocking};
 use tandem_shard::IndexShard;
 use tandem_state::allocation::sizes::{COUNTED_BYTES_MIN, DiskReport, shard_bytes};
-use tandem_state::{ClusterState, CopyState, DiskLevel, DiskUsage};
+use tandem_state::{ClusterState, CopyState, DiskUsage};
 
 /// After this long a shard is measured again in any case. A closed one may have been open in between.
 const MEASUREMENT_LIFETIME: Duration = Duration::from_secs(600);
-/// A node that starts with less data is past no margin that earlier releases did not have, so all margins are enforced on it at once.
-const NEW_NODE_BYTES_MAX: u64 = 1 << 30;
 
 /// The last measurements of the shards.
 #[derive(Default)]
@@ -26,7 +24,6 @@ pub(crate) struct ShardSizes {
     /// Held while the disk is measured, so that a stalled disk holds up only one thread.
     measurements: Arc<tokio::sync::Mutex<BTreeMap<ShardKey, Measurement>>>,
     data_bytes: Mutex<Option<u64>>,
-    is_new_node: OnceLock<bool>,
 }
 
 #[derive(Clone, Copy)]
@@ -91,10 +88,9 @@ impl IndicesService {
         }
 
         *self.sizes.data_bytes.lock() = Some(data);
-        let enforced_from = self.sizes.is_new_node.get_or_init(|| data < NEW_NODE_BYTES_MAX).then_some(DiskLevel::Low);
         // The folder of the indices comes with the first shard.
         let space = fs::disk_space(self.folder.parent().filter(|_| !fs::exists(&self.folder)).unwrap_or(&self.folder))?;
-        report.usage = DiskUsage { total: space.total, available: space.available, data, arriving, enforced_from };
+        report.usage = DiskUsage { total: space.total, available: space.available, data, arriving, enforced_from: None };
         Ok(report)
     }
 

@@ -1,15 +1,18 @@
 //! What replication has deleted and can still bring back. A deleted index is stored as a [retired](crate::retired) one that expires.
 
+use super::allocation::deciders::{Verdict, may_allocate};
+use super::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use super::allocation::sizes;
 use super::definitions::Change;
 use super::lost_parts::Part;
 use super::retired::Retired;
-use super::{ClusterState, DiskLevel, FilledFrom, ShardRouting};
+use super::{ClusterState, DiskLevel, FilledFrom, IndexMetadata, ShardRouting};
 use serde::{Deserialize, Serialize};
+use std::cell::LazyCell;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::KEEP_DELETED;
-use tandem_common::{IndexUuid, NodeId};
+use tandem_common::{IndexUuid, NodeId, feature_level};
 
 /// The most bytes of deleted definitions in the cluster state. Beyond that the oldest go.
 const BYTES_MAX: usize = 32 << 20;
@@ -113,38 +116,77 @@ impl ClusterState {
         })
     }
 
-    /// Returns the nodes that need room on their disks: those at the high watermark, those that the low one keeps from taking a copy,
-    /// and those on which a copy would fit without the deleted indices.
+    /// Returns the nodes that need room on their disks: those at the high watermark, those that only the low one keeps from taking a copy,
+    /// and those that would take a copy without the deleted indices that may be purged.
     pub fn nodes_in_need_of_room(&self) -> BTreeSet<&NodeId> {
+        if self.feature_level < feature_level::DISK_USAGE {
+            return self.nodes_in_need_of_room_by_watermarks();
+        }
+        let mut nodes: BTreeSet<&NodeId> =
+            self.disks.iter().filter(|(_, disk)| disk.level >= DiskLevel::High).map(|(node, _)| node).collect();
+        let waiting = self.copies_without_node();
+        if waiting.is_empty() {
+            return nodes;
+        }
+
+        let purgeable = self.purgeable_indices();
+        let routing_nodes = LazyCell::new(|| RoutingNodes::of(self).without_branches(self));
+        for node in self.nodes.keys() {
+            let is_on_node = |copies: &[ShardRouting]| copies.iter().any(|copy| copy.node.as_ref() == Some(node));
+            let deleted = purgeable.iter().flat_map(|(_, uuid)| self.shards(uuid)).filter(|copies| is_on_node(copies));
+            let deleted_bytes = deleted.map(|copies| sizes::shard_bytes(copies)).fold(0, u64::saturating_add);
+            let room = self.disk_usage.get(node).and_then(|disk| self.room_for_copies(disk)).unwrap_or(u64::MAX);
+            let lacks_room = |one: &&WaitingCopy<'_>| {
+                let missing = sizes::bytes_needed(one.copies, one.copy, node).saturating_sub(room);
+                !is_on_node(one.copies) && (self.disks.contains_key(node) || (1..=deleted_bytes).contains(&missing))
+            };
+            if waiting.iter().filter(lacks_room).any(|one| one.is_allowed_given_room(self, &routing_nodes, node)) {
+                nodes.insert(node);
+            }
+        }
+        nodes
+    }
+
+    /// The rule below feature level 13, which asks no decider. It ends rehearsals while commands are applied, so it cannot change.
+    fn nodes_in_need_of_room_by_watermarks(&self) -> BTreeSet<&NodeId> {
         let could_take_copy = |node: &NodeId| {
             let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);
             shards.any(|copies| copies.iter().any(|copy| !copy.is_assigned()) && copies.iter().all(|copy| copy.node.as_ref() != Some(node)))
         };
-        let at_watermark = self.disks.iter().filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node));
-        at_watermark
-            .map(|(node, _)| node)
-            .chain(self.disk_usage.keys().filter(|node| self.do_deleted_indices_displace_copy(node)))
-            .collect()
+        self.disks.iter().filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node)).map(|(node, _)| node).collect()
     }
 
-    fn do_deleted_indices_displace_copy(&self, node: &NodeId) -> bool {
-        let is_on_node = |copies: &[ShardRouting]| copies.iter().any(|copy| copy.node.as_ref() == Some(node));
-        let deleted = self.deleted_indices().flat_map(|(uuid, _)| self.shards(uuid)).filter(|copies| is_on_node(copies));
-        let deleted_bytes = deleted.map(|copies| sizes::shard_bytes(copies)).fold(0, u64::saturating_add);
-        if deleted_bytes == 0 {
-            return false;
-        }
-        let Some(room) = self.disk_usage.get(node).and_then(|disk| self.room_for_copies(disk)) else { return false };
-
-        // A copy that waits for its turn, its node or its primary is not short of room.
-        let is_displaced = |copies: &[ShardRouting], copy: &ShardRouting| {
+    /// Returns the copies that no node takes. One that waits for its turn, its node or its primary is not short of room.
+    fn copies_without_node(&self) -> Vec<WaitingCopy<'_>> {
+        let is_refused = |copy: &&ShardRouting| {
             let is_delayed = copy.unassigned.as_ref().is_some_and(|why| why.delayed_until.is_some());
-            let has_source =
-                if copy.primary { copy.rank.is_some() } else { copies.iter().any(|other| other.primary && other.is_started()) };
-            let missing = sizes::bytes_needed(copies, copy, node).saturating_sub(room);
-            !copy.is_assigned() && !copy.is_throttled() && !is_delayed && has_source && (1..=deleted_bytes).contains(&missing)
+            !copy.is_assigned() && !copy.is_throttled() && !is_delayed && (!copy.primary || copy.rank.is_some())
         };
-        let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);
-        shards.any(|copies| !is_on_node(copies) && copies.iter().any(|copy| is_displaced(copies, copy)))
+        let mut waiting = Vec::new();
+        for index in self.indices.values().filter(|index| !self.retired.contains_key(&index.uuid) && self.allocates(index)) {
+            for (shard, copies) in (0u32..).zip(self.shards(&index.uuid)) {
+                waiting.extend(copies.iter().filter(is_refused).map(|copy| WaitingCopy { index, shard, copies, copy }));
+            }
+        }
+        waiting
+    }
+}
+
+/// An unassigned copy, with all copies of its shard.
+struct WaitingCopy<'a> {
+    index: &'a IndexMetadata,
+    shard: u32,
+    copies: &'a [ShardRouting],
+    copy: &'a ShardRouting,
+}
+
+impl WaitingCopy<'_> {
+    /// Whether the deciders would let it go to a node if that had an empty disk.
+    fn is_allowed_given_room(&self, state: &ClusterState, routing_nodes: &RoutingNodes, node: &NodeId) -> bool {
+        let Self { index, shard, copies, copy } = *self;
+        let Some(view) = routing_nodes.nodes.get(node) else { return false };
+        let of_index = RoutingNodes::of_index(state.shards(&index.uuid));
+        let subject = Subject { index, shard, copies, copy, of_index: &of_index, by_hand: false };
+        may_allocate(routing_nodes, &subject, &NodeView { disk: None, space: None, ..view.clone() }) != Verdict::No
     }
 }

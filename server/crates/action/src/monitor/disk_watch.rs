@@ -52,7 +52,7 @@ async fn watch_own_disk(services: Services) {
             Ok(report) => {
                 let state = services.cluster.state();
                 let recorded = state.disk_usage.get(&services.cluster.local_node().id).and_then(|disk| disk.enforced_from);
-                let disk = DiskUsage { enforced_from: recorded.or(report.usage.enforced_from), ..report.usage };
+                let disk = DiskUsage { enforced_from: recorded, ..report.usage };
                 let passed = Watermarks::new(&*state).unenforced_level(&disk).filter(|_| DISK_THRESHOLD.get(&*state));
                 if let Some(level) = passed.filter(|_| passed != warned_of) {
                     log::warn!(
@@ -105,12 +105,13 @@ async fn measure_disks(services: &Services, context: &Context) -> Result<Vec<(No
 async fn poll_disks(services: &Services) -> Result<()> {
     let settings = services.cluster_settings();
     let watermarks = Watermarks::new(&settings);
-    let known = services.cluster.state().disks.clone();
+    let before = services.cluster.state();
+    let known = &before.disks;
     let mut disks: BTreeMap<NodeId, DiskPressure> = BTreeMap::new();
     if DISK_THRESHOLD.get(&settings) {
         for (node, usage) in measure_disks(services, &Context::background(ACTION)).await? {
             // A node that does not respond keeps its last known level.
-            let pressure = usage.map_or_else(|| known.get(&node).copied(), |usage| watermarks.pressure(&usage));
+            let pressure = usage.map_or_else(|| known.get(&node).copied(), |usage| watermarks.next_pressure(&before, &node, &usage));
             disks.extend(pressure.map(|pressure| (node, pressure)));
         }
     }
@@ -119,7 +120,7 @@ async fn poll_disks(services: &Services) -> Result<()> {
     let levels = |disks: &BTreeMap<NodeId, DiskPressure>| -> Vec<(NodeId, DiskLevel)> {
         disks.iter().map(|(node, disk)| (node.clone(), disk.level)).collect()
     };
-    if levels(&disks) != levels(&known) {
+    if levels(&disks) != levels(known) {
         log::info!(full = disks.len(), "disks have passed a watermark");
         if known.values().any(|disk| disk.level == DiskLevel::High) {
             release_blocks(&services.cluster, &context, &disks).await?;

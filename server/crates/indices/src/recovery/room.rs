@@ -74,8 +74,7 @@ impl DiskRoom {
 
         let state = self.cluster.state();
         let disk = DiskUsage { arriving, ..state.disk_usage_with(&self.cluster.local_node().id, space.total, space.available) };
-        // Some file systems report no size.
-        if space.total > 0 && state.room_for_copies(&disk).is_some_and(|room| bytes.saturating_sub(present_bytes) > room) {
+        if state.room_for_copies(&disk).is_some_and(|room| bytes.saturating_sub(present_bytes) > room) {
             return Ok(Err(DiskShortage { shard_bytes: bytes, present_bytes, disk }));
         }
         self.arriving.lock().push(Arc::downgrade(&copy));

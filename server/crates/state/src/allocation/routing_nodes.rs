@@ -26,7 +26,7 @@ pub(crate) struct NodeView {
     pub(crate) disk: Option<DiskPressure>,
     /// The fault for which its disk takes no documents.
     pub(crate) disk_fault: Option<DiskFault>,
-    /// `None` if its disk has not been measured, or the watermarks are off.
+    /// `None` if its disk has not been measured or reports no size, or the watermarks are off.
     pub(crate) space: Option<NodeSpace>,
 }
 
@@ -159,7 +159,7 @@ impl RoutingNodes {
     pub(super) fn read_space(&mut self, state: &ClusterState) {
         let data_nodes = self.nodes.len();
         for (id, view) in &mut self.nodes {
-            let usage = state.disk_usage.get(id).filter(|_| self.rules.disk);
+            let usage = state.disk_usage.get(id).filter(|usage| self.rules.disk && usage.total > 0);
             view.space = usage.map(|usage| NodeSpace { usage: *usage, room: sizes::room(&self.rules.watermarks, usage, data_nodes) });
         }
     }

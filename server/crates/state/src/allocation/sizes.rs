@@ -26,7 +26,7 @@ const DATA_DRIFT_MIN: u64 = 1 << 30;
 /// What a data node has measured.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskReport {
-    /// Its disk. `enforced_from` is set if the node knows by itself that the margins may apply.
+    /// Its disk. `enforced_from` is left to the cluster manager.
     pub usage: DiskUsage,
     /// The bytes of its shards that have at least [`COUNTED_BYTES_MIN`].
     pub shards: BTreeMap<IndexUuid, Vec<(u32, u64)>>,
@@ -50,7 +50,8 @@ pub(crate) fn bytes_needed(copies: &[ShardRouting], copy: &ShardRouting, node: &
     }
     // A node that comes back has the files already, and may well lack the room for a second set.
     let is_home = !copy.is_assigned() && copy.unassigned.as_ref().is_some_and(|why| why.last_node.as_ref() == Some(node));
-    if is_home { 0 } else { shard_bytes(copies) }
+    // A restore fails once no node takes it, and the recorded room may be a poll old. So each node is asked once, as for a bootstrap.
+    if is_home || copy.rank.is_some() { 0 } else { shard_bytes(copies) }
 }
 
 /// Whether an unassigned copy would need less of a node than is recorded, given that the node has `present` bytes of its shard.
@@ -72,9 +73,10 @@ pub fn source_shards(shard: u32, targets: u32, sources: u32) -> Range<u32> {
 }
 
 impl ClusterState {
-    /// Returns the bytes of further copies that such a disk takes in this cluster; `None` if the watermarks are off.
+    /// Returns the bytes of further copies that such a disk takes in this cluster; `None` if the watermarks are off, or the file
+    /// system reports no size.
     pub fn room_for_copies(&self, disk: &DiskUsage) -> Option<u64> {
-        DISK_THRESHOLD.get(self).then(|| room(&Watermarks::new(self), disk, self.data_nodes() as usize))
+        (DISK_THRESHOLD.get(self) && disk.total > 0).then(|| room(&Watermarks::new(self), disk, self.data_nodes() as usize))
     }
 
     /// Gives the shards of a new index the sizes of their sources, if it is the target of a resize.
@@ -103,9 +105,8 @@ pub fn update_for(state: &ClusterState, reports: &BTreeMap<NodeId, DiskReport>, 
 
     for (node, report) in reports {
         let recorded = state.disk_usage.get(node);
-        let mut disk = report.usage;
-        disk.enforced_from = disk.enforced_from.into_iter().chain(recorded.and_then(|recorded| recorded.enforced_from)).min();
-        disk.enforced_from = watermarks.enforced_from(&disk);
+        let mut disk = DiskUsage { enforced_from: recorded.and_then(|recorded| recorded.enforced_from), ..report.usage };
+        disk.enforced_from = Watermarks::enforced_from(&disk);
         is_due |= recorded.is_none_or(|recorded| {
             recorded.enforced_from != disk.enforced_from
                 || has_drifted(room_of(recorded), room_of(&disk), COUNTED_BYTES_MIN)

@@ -4,13 +4,15 @@
 //! a fixed headroom. So a dedicated disk keeps about what OpenSearch would leave free, and a little data still fit on a nearly full laptop.
 //! Until a disk has once been below such a margin, only the headroom is enforced: an upgrade must not block any writes.
 
-use crate::{DiskLevel, DiskPressure, DiskUsage};
+use crate::{ClusterState, DiskLevel, DiskPressure, DiskUsage};
 use tandem_common::settings::SettingSource;
 use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW};
-use tandem_common::{Setting, units};
+use tandem_common::{NodeId, Setting, units};
 
 /// The levels, from the mildest on.
 const LEVELS: [DiskLevel; 3] = [DiskLevel::Low, DiskLevel::High, DiskLevel::Flood];
+/// A node with less data is past no margin that earlier releases did not have, so all margins are enforced on it at once.
+const NEW_NODE_BYTES_MAX: u64 = 1 << 30;
 
 /// The watermarks of a cluster. The default value has none of them set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -62,6 +64,19 @@ impl Watermarks {
         Some(DiskPressure { level, free_per_mille })
     }
 
+    /// Returns the watermark to record for a node whose disk has been measured again since the state `before`.
+    ///
+    /// The flood-stage block lasts until the high watermark. Where only the headroom of that is enforced, the block would come and go with
+    /// each merge. So such a disk stays at the flood stage until it is halfway to the high watermark.
+    pub fn next_pressure(&self, before: &ClusterState, node: &NodeId, disk: &DiskUsage) -> Option<DiskPressure> {
+        let is_flood_alone = self.explicit[DiskLevel::Flood as usize].is_none()
+            && before.disk_usage.get(node).is_some_and(|recorded| recorded.enforced_from == Some(DiskLevel::Flood));
+        let whole_margin = |level| self.margin_bytes(level, &DiskUsage { enforced_from: Some(level), ..*disk });
+        let halfway = whole_margin(DiskLevel::Flood).midpoint(whole_margin(DiskLevel::High));
+        let stays = is_flood_alone && disk.available < halfway && !self.has_reached(DiskLevel::High, disk);
+        before.disks.get(node).copied().filter(|known| stays && known.level == DiskLevel::Flood).or_else(|| self.pressure(disk))
+    }
+
     /// Whether a disk has reached `level`, or a higher one.
     pub fn has_reached(&self, level: DiskLevel, disk: &DiskUsage) -> bool {
         self.pressure(disk).is_some_and(|pressure| pressure.level >= level)
@@ -74,15 +89,12 @@ impl Watermarks {
     }
 
     /// Returns the mildest watermark whose whole margin is enforced once a disk has been seen like this.
-    pub fn enforced_from(&self, disk: &DiskUsage) -> Option<DiskLevel> {
+    pub fn enforced_from(disk: &DiskUsage) -> Option<DiskLevel> {
         // The settings are left out, so that removing one cannot block a disk that has never been below the default.
         let passed = Self::default().pressure(&DiskUsage { enforced_from: Some(DiskLevel::Low), ..*disk });
         let cleared = LEVELS.into_iter().find(|level| passed.is_none_or(|passed| passed.level < *level));
-
-        // The flood-stage block lasts until the high watermark. With only the headroom of that, it would come and go with each merge.
-        let is_default_flood = self.explicit[DiskLevel::Flood as usize].is_none();
-        let is_blocked = is_default_flood && disk.enforced_from.is_some() && self.has_reached(DiskLevel::Flood, disk);
-        [disk.enforced_from, cleared, is_blocked.then_some(DiskLevel::High)].into_iter().flatten().min()
+        let is_new_node = disk.data < NEW_NODE_BYTES_MAX;
+        [disk.enforced_from, cleared, is_new_node.then_some(DiskLevel::Low)].into_iter().flatten().min()
     }
 
     /// Returns the free bytes below which a disk has reached a watermark.
@@ -205,7 +217,8 @@ mod tests {
 
     #[test]
     fn a_margin_only_warns_until_the_disk_has_once_been_below_it() {
-        let mut enforced_from = None;
+        let node = NodeId("a".into());
+        let mut state = ClusterState::default();
         for (available, expected, warning) in [
             (20.0, None, Some(Flood)),
             // The headroom is enforced on every disk.
@@ -214,15 +227,23 @@ mod tests {
             (20.0, None, Some(Flood)),
             (60.0, None, Some(High)),
             (40.0, Some(Flood), None),
-            (60.0, Some(High), None),
+            // The block does not flap, although the high watermark is not enforced.
+            (60.0, Some(Flood), Some(High)),
+            (80.0, None, Some(High)),
+            (60.0, None, Some(High)),
             (100.0, None, Some(Low)),
+            (40.0, Some(Flood), None),
+            (60.0, Some(High), None),
             (200.0, None, None),
             (100.0, Some(Low), None),
         ] {
+            let enforced_from = state.disk_usage.get(&node).and_then(|disk| disk.enforced_from);
             let mut disk = DiskUsage { enforced_from, ..disk(1_000.0, available, 1_000.0 - available) };
-            enforced_from = watermarks(None).enforced_from(&disk);
-            disk.enforced_from = enforced_from;
-            let level = watermarks(None).pressure(&disk).map(|pressure| pressure.level);
+            disk.enforced_from = Watermarks::enforced_from(&disk);
+            let pressure = watermarks(None).next_pressure(&state, &node, &disk);
+            state.disks = pressure.map(|pressure| (node.clone(), pressure)).into_iter().collect();
+            state.disk_usage.insert(node.clone(), disk);
+            let level = pressure.map(|pressure| pressure.level);
             assert_eq!((level, watermarks(None).unenforced_level(&disk)), (expected, warning), "{available}");
         }
     }

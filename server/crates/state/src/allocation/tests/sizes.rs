@@ -7,8 +7,10 @@ use crate::allocation::explain::{Outlook, explain};
 use crate::allocation::sizes::{DiskReport, shard_bytes, update_for};
 use crate::command::snapshots::restore_failures;
 use crate::command::{Command, CreateIndex, DiskShortage, Reroute, RerouteCommand, ShardRefused, ShardStarted, UpdateIndexSettings};
-use crate::{ClusterState, DiskLevel, DiskUsage, IndexOrigin};
+use crate::snapshots::{RunningIndex, RunningSnapshot, SnapshotHeader};
+use crate::{ClusterState, DiskLevel, DiskPressure, DiskUsage, IndexOrigin};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use tandem_common::{HistoryId, IndexUuid, NodeId, Settings, feature_level};
 use tandem_mapping::Mapping;
 
@@ -134,21 +136,65 @@ fn the_files_that_a_node_has_left_of_a_shard_do_not_keep_a_new_replica_from_it()
     }
 }
 
+/// Returns a cluster in which `b` has a deleted index, and lacks 200 MB for a replica of `i`.
+fn with_deleted_index(deleted_mb: u64) -> ClusterState {
+    let mut state = all_on_a(1);
+    create(&mut state, "deleted", 1, 1);
+    settle(&mut state);
+    poll(&mut state, &[("a", 200), ("b", 200)], 300);
+    let uuid = IndexUuid("deleted".into());
+    state.routing_mut(&uuid).unwrap().shards[0][0].shard_bytes = deleted_mb * MB;
+    let retired = r#"{"index": "deleted", "group": "g", "reason": "Deleted", "at_millis": 0, "expires": true}"#;
+    state.retired.insert(uuid, serde_json::from_str(retired).unwrap());
+    assert!(state.nodes_in_need_of_room().is_empty());
+    change_index(&mut state, "index.number_of_replicas", "1");
+    state
+}
+
 #[test]
 fn deleted_indices_give_way_to_a_copy_only_if_it_then_fits() {
-    for (deleted_mb, expected) in [(199, 0), (200, 1)] {
-        let mut state = all_on_a(1);
-        create(&mut state, "deleted", 1, 1);
-        settle(&mut state);
-        poll(&mut state, &[("a", 200), ("b", 200)], 300);
-        let uuid = IndexUuid("deleted".into());
-        state.routing_mut(&uuid).unwrap().shards[0][0].shard_bytes = deleted_mb * MB;
-        let retired = r#"{"index": "deleted", "group": "g", "reason": "Deleted", "at_millis": 0, "expires": true}"#;
-        state.retired.insert(uuid, serde_json::from_str(retired).unwrap());
-        assert!(state.nodes_in_need_of_room().is_empty());
-        change_index(&mut state, "index.number_of_replicas", "1");
-        assert_eq!(state.nodes_in_need_of_room().len(), expected, "{deleted_mb}");
+    assert_eq!([199, 200].map(|deleted_mb| with_deleted_index(deleted_mb).nodes_in_need_of_room().len()), [0, 1]);
+}
+
+#[test]
+fn deleted_indices_do_not_give_way_to_a_copy_that_another_decider_keeps_from_their_node() {
+    for (key, value) in [("index.routing.allocation.exclude._name", "b"), ("index.routing.allocation.enable", "none")] {
+        for (deleted_mb, level) in [(200, None), (0, Some(DiskLevel::Low))] {
+            let mut state = with_deleted_index(deleted_mb);
+            state.disks.extend(level.map(|level| (NodeId("b".into()), DiskPressure { level, free_per_mille: 140 })));
+            assert_eq!(state.nodes_in_need_of_room().len(), 1, "{level:?}");
+            change_index(&mut state, key, value);
+            assert!(state.nodes_in_need_of_room().is_empty(), "{key} {level:?}");
+
+            state.feature_level = feature_level::DISK_USAGE - 1;
+            assert_eq!(state.nodes_in_need_of_room().len(), usize::from(level.is_some()), "old logs replay as before");
+        }
     }
+}
+
+#[test]
+fn a_deleted_index_that_may_not_be_purged_promises_no_room() {
+    let mut state = with_deleted_index(200);
+    let index = RunningIndex { uuid: IndexUuid("deleted".into()), base: None, shards: vec![None] };
+    let snapshot = RunningSnapshot {
+        repository: "r".into(),
+        header: SnapshotHeader { name: "s".into(), uuid: "s".into(), include_global_state: false, metadata: None, start_millis: 0 },
+        partial: false,
+        indices: [("deleted".into(), Arc::new(index))].into(),
+        clone_of: None,
+        stopped: None,
+    };
+    Arc::make_mut(&mut state.snapshots).running.insert("s".into(), Arc::new(snapshot));
+    assert!(state.nodes_in_need_of_room().is_empty());
+}
+
+#[test]
+fn a_file_system_that_reports_no_size_takes_any_copy() {
+    let mut state = all_on_a(1);
+    poll(&mut state, &[("a", 500)], 60);
+    record(&mut state, &[(NodeId("b".into()), DiskReport::default())].into());
+    change_index(&mut state, "index.number_of_replicas", "1");
+    assert_eq!(copies_on(&state, "i", "b"), 1);
 }
 
 #[test]
@@ -175,6 +221,17 @@ fn a_restore_tries_each_node_once_and_fails_if_none_has_room() {
         assert!(refusal_of(&state, "a").contains("estimated shard size: [600mb]"));
         assert_eq!(restore_failures(&state, &state.snapshots.restores["id"]), Some(1));
     }
+}
+
+#[test]
+fn a_restore_does_not_fail_by_the_recorded_room_of_a_node_that_was_not_asked() {
+    let mut state = cluster(&["a", "b"]);
+    poll(&mut state, &[("a", 500), ("b", 500)], 0);
+    restore(&mut state, &["i"], &[]);
+    refuse(&mut state, 600, 0, 500);
+    assert_eq!(restore_failures(&state, &state.snapshots.restores["id"]), None);
+    refuse(&mut state, 600, 0, 500);
+    assert_eq!(restore_failures(&state, &state.snapshots.restores["id"]), Some(1));
 }
 
 #[test]
@@ -212,6 +269,19 @@ fn only_large_changes_take_a_command() {
         let was_recorded = poll(&mut state, &[("a", available_mb), ("b", 900)], shard_mb);
         let recorded = shard_bytes(state.copies(&IndexUuid("i".into()), 0));
         assert_eq!((was_recorded, recorded / MB), (is_recorded, recorded_mb), "{available_mb} {shard_mb}");
+    }
+}
+
+#[test]
+fn only_the_data_that_a_node_has_at_a_poll_make_it_a_new_node() {
+    for (data_gb, expected) in [(0, Some(DiskLevel::Low)), (980, None)] {
+        let state = cluster(&["a"]);
+        let node = NodeId("a".into());
+        // What the node believes does not count: it may have been filled under the old margins since it started.
+        let usage =
+            DiskUsage { total: 1_000 << 30, available: 8 << 30, data: data_gb << 30, arriving: 0, enforced_from: Some(DiskLevel::Low) };
+        let update = update_for(&state, &[(node.clone(), DiskReport { usage, ..DiskReport::default() })].into(), 0).unwrap();
+        assert_eq!(update.disks[&node].enforced_from, expected, "{data_gb}");
     }
 }
 
