@@ -12,10 +12,30 @@ MOUNT = pathlib.Path("/sys/fs/cgroup")
 CPU_PERIOD_MICROS = 100_000
 
 
+def cgroups_of(pid: int) -> dict[str, str]:
+    """Returns the path for each controller. That of version 2 has the empty name."""
+    rows = (line.split(":", 2) for line in pathlib.Path(f"/proc/{pid}/cgroup").read_text().splitlines())
+    return {controller: path.lstrip("/") for _, controllers, path in rows for controller in controllers.split(",")}
+
+
+def memory_cgroup_of(pid: int) -> pathlib.Path:
+    paths = cgroups_of(pid)
+    return MOUNT / "memory" / paths["memory"] if "memory" in paths else MOUNT / paths[""]
+
+
+def reclaim(cgroup: pathlib.Path) -> None:
+    """Drops the page cache of a cgroup, also the files that its processes have mapped."""
+    if (cgroup / "memory.force_empty").exists():
+        (cgroup / "memory.force_empty").write_text("1")
+    else:
+        # It fails when only memory without a file is left.
+        with contextlib.suppress(BlockingIOError):
+            (cgroup / "memory.reclaim").write_text((cgroup / "memory.current").read_text())
+
+
 def parent_and_limits(limit: int) -> tuple[pathlib.Path, dict[str, int]]:
     """Returns the cgroup below which to make one, and its settings. The first is the limit, and the second forbids swapping."""
-    rows = (line.split(":", 2) for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines())
-    own = {controller: path.lstrip("/") for _, controllers, path in rows for controller in controllers.split(",")}
+    own = cgroups_of(os.getpid())
     if "memory" in own:
         # A container may see its own cgroup at the root of the mount.
         below = MOUNT / "memory" / own["memory"]

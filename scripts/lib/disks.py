@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 
 from . import Failure
-from .cgroups import MOUNT, parent_and_limits
+from .cgroups import MOUNT, parent_and_limits, reclaim
 from .processes import Node
 
 SECTOR_BYTES = 512
@@ -43,13 +43,8 @@ class Disk:
     def empty_cache(self, nodes: Sequence[Node]) -> None:
         """Drops the files of the disk from the page cache, also those that these capped nodes have mapped."""
         run("sync", "--file-system", self.folder)
-        for cgroup in map(memory_cgroup, nodes):
-            if (cgroup / "memory.force_empty").exists():
-                (cgroup / "memory.force_empty").write_text("1")
-            else:
-                # It fails when only memory without a file is left.
-                with contextlib.suppress(BlockingIOError):
-                    (cgroup / "memory.reclaim").write_text((cgroup / "memory.current").read_text())
+        for node in nodes:
+            reclaim(memory_cgroup(node))
         for parent, _, names in os.walk(self.folder):
             for name in names:
                 with contextlib.suppress(FileNotFoundError), pathlib.Path(parent, name).open("rb") as file:

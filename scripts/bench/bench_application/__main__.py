@@ -12,7 +12,7 @@ search twice. Figures are milliseconds for a request, as the median of the round
 load     a bulk of 1 MB, with its merges. Each index is loaded once.
 search   a search on the indices as they were loaded, without a force merge.
 update   500 updates, or one for update-single, with their refresh and merges.
-mix      a search among 40 a second, alone and beside 20 updates a second, whose cost is included.
+mix      a search among 40 a second, alone and beside 20 updates a second, and among 20 beside 500. Their cost is included.
 
 It fails if a server refuses a request, if the counts of hits, facets or suggestions differ, or if a kind of search finds nothing.
 The rival's counts may differ for a phrase prefix with more than 50 expansions, because they depend on its segments.

@@ -22,10 +22,9 @@ from .shopper import Shopper
 from .updates import UPDATES, single
 
 LOADS = {"load-products": PRODUCTS, "load-offers": OFFERS, "load-articles": ARTICLES}
-# Updates a second, beside the searches of `MIX`.
-MIXES = {"mix-idle": 0, "mix-under-updates": 20}
+# Searches of `MIX` and updates, each a second.
+MIXES = {"mix-idle": (40, 0), "mix-under-updates": (40, 20), "mix-under-many-updates": (20, 500)}
 MIX = ("best-fields", "match-filtered", "facets", "browse-facets", "sort-price")
-MIX_SEARCHES_PER_SECOND = 40
 # A round of a mix is this much longer than one of a search, so that it spans refreshes.
 MIX_ROUND_FACTOR = 5
 SEARCHES_MIN = 5
@@ -171,6 +170,7 @@ class Comparison:
 
     def mix(self, name: str) -> list[Millis]:
         user = self.updater()
+        searches, updates = MIXES[name]
         seconds = self.options.seconds * MIX_ROUND_FACTOR
 
         def times(rate: int) -> list[float]:
@@ -178,7 +178,7 @@ class Comparison:
 
         rounds = []
         for _ in range(self.options.rounds):
-            schedule = [(second, next(self.searches[kind])) for second, kind in zip(times(MIX_SEARCHES_PER_SECOND), itertools.cycle(MIX))]
-            schedule += [(second, single(user)) for second in times(MIXES[name])]
+            schedule = [(second, next(self.searches[kind])) for second, kind in zip(times(searches), itertools.cycle(MIX))]
+            schedule += [(second, single(user)) for second in times(updates)]
             rounds.append([time_schedule(server, sorted(schedule)) for server in self.servers])
         return medians(rounds)

@@ -7,6 +7,7 @@ from lib import Failure
 
 from .catalogue import (
     ARTICLES,
+    DAY_MILLIS,
     NEWEST_MILLIS,
     OFFERS,
     PRODUCTS,
@@ -28,6 +29,7 @@ FACETS = {
     "rating": {"stats": {"field": "rating"}},
 }
 BY_SALES = {"field_value_factor": {"field": "sales", "modifier": "log1p"}}
+SALES_SCRIPT = {"source": "_score * Math.log(2 + doc['sales'].value)"}
 BY_AGE = {"gauss": {"created": {"origin": str(NEWEST_MILLIS), "scale": "200d"}}}
 
 
@@ -61,6 +63,11 @@ def fuzzy(user: Shopper) -> Body:
 
 def browse(user: Shopper) -> Body:
     return boolean(filter=[user.category(), user.prices(), IN_STOCK])
+
+
+def a_fifth(user: Shopper) -> Body:
+    first = NEWEST_MILLIS - user.chance.randrange(200 * DAY_MILLIS, 1000 * DAY_MILLIS)
+    return {"range": {"created": {"gte": first, "lt": first + 200 * DAY_MILLIS}}}
 
 
 def phrase_boost(text: str) -> Body:
@@ -146,13 +153,13 @@ PRODUCT_SEARCHES: dict[str, Search] = {
     "function-score": lambda user: search(
         {"function_score": {"query": multi_match(user.words(3)), "functions": [BY_SALES, BY_AGE, {"filter": user.tag(), "weight": 2}]}}
     ),
-    "script-score": lambda user: search(
-        {"script_score": {"query": multi_match(user.words(3)), "script": {"source": "_score * Math.log(2 + doc['sales'].value)"}}}
-    ),
+    "script-score": lambda user: search({"script_score": {"query": multi_match(user.words(3)), "script": SALES_SCRIPT}}),
+    "script-score-broad": lambda user: search({"script_score": {"query": a_fifth(user), "script": SALES_SCRIPT}}),
     "rank-feature": lambda user: search(boolean(must=multi_match(user.sentence(4)), should={"rank_feature": {"field": "popularity"}})),
     "boosting": lambda user: search({"boosting": {"positive": multi_match(user.words(3)), "negative": user.tag(), "negative_boost": 0.3}}),
     "more-like-this": lambda user: search({"more_like_this": {"fields": ["description"], "like": user.sentence(25), "min_term_freq": 1}}),
     "nearby": nearby,
+    "nearest": lambda user: {"sort": [{"_geo_distance": {"location": location(user.chance)}}]},
     "highlight": lambda user: search(multi_match(user.words(3)), highlight=HIGHLIGHT),
     "results-page": results_page,
     "suggest-term": lambda user: suggest(text=user.misspelled(), term={"field": "title"}),
@@ -160,6 +167,7 @@ PRODUCT_SEARCHES: dict[str, Search] = {
 }
 OFFER_SEARCHES: dict[str, Search] = {
     "completion": lambda user: suggest(prefix=user.typed(), completion={"field": "suggest"}),
+    "completion-fuzzy": lambda user: suggest(prefix=user.typed(), completion={"field": "suggest", "fuzzy": {"fuzziness": "AUTO"}}),
     "edge-ngrams": lambda user: search(match("title.prefixes", user.typed(), operator="and")),
     "search-as-you-type": lambda user: search(multi_match(user.typed(), type="bool_prefix", fields=["name", "name._2gram", "name._3gram"])),
     "nested": lambda user: search(variants(user)),

@@ -1,0 +1,1 @@
+"""Measures loads and merges of one shard that is larger than its node's memory."""
