@@ -1,20 +1,20 @@
 //! Merges segments into one, in the format of tantivy. The live documents keep their order, and those of each source follow the one before.
 //!
 //! tantivy's merger opens a cursor of several kilobytes for each term in each segment, which is most of its time where terms are ids. This
-//! one reads rare terms in place, and writes through the same code as the [segment writer](crate::segment_writer). Doc values are left to
-//! tantivy. Everything is read through the directory of the sources, which verifies it.
+//! one reads rare terms in place, and writes through the same code as the [segment writer](crate::segment_writer). Everything is
+//! read through the directory of the sources, which verifies it.
 
+mod columns;
+mod dictionaries;
+mod heads;
 mod postings;
 mod stored;
 #[cfg(test)]
 mod tests;
 
 use crate::vectors::VectorsPlugin;
-use tantivy::columnar::{ColumnType, ColumnarReader, MergeRowOrder, RowAddr, ShuffleMergeOrder, StackMergeOrder, merge_columnar};
-use tantivy::directory::TerminatingWrite as _;
 use tantivy::fieldnorm::FieldNormsSerializer;
 use tantivy::index::SegmentComponent;
-use tantivy::schema::Type;
 use tantivy::{DocId, Segment, SegmentReader, TantivyError};
 
 /// tantivy marks the end of postings with the next doc id.
@@ -32,7 +32,7 @@ pub fn merge(sources: &[SegmentReader], target: &Segment, vectors: Option<&Vecto
     }
     merge_norms(sources, target)?;
     postings::merge(sources, target)?;
-    merge_columns(sources, target)?;
+    columns::merge(sources, target)?;
     stored::merge(sources, target)?;
     vectors.map_or(Ok(()), |vectors| vectors.merge_segments(sources, target))?;
     Ok(max_doc as DocId)
@@ -54,43 +54,4 @@ fn merge_norms(sources: &[SegmentReader], target: &Segment) -> tantivy::Result<(
         file.serialize_field(field, &lengths)?;
     }
     Ok(file.close()?)
-}
-
-fn merge_columns(sources: &[SegmentReader], target: &Segment) -> tantivy::Result<()> {
-    let open = |source: &SegmentReader| Ok(ColumnarReader::open(source.open_read(SegmentComponent::FastFields)?)?);
-    let columns = sources.iter().map(open).collect::<tantivy::Result<Vec<_>>>()?;
-    let columns: Vec<&ColumnarReader> = columns.iter().collect();
-
-    let order = if sources.iter().any(SegmentReader::has_deletes) {
-        let live = |(segment_ord, source)| SegmentReader::doc_ids_alive(source).map(move |row_id| RowAddr { segment_ord, row_id });
-        MergeRowOrder::Shuffled(ShuffleMergeOrder {
-            new_row_id_to_old_row_id: (0..).zip(sources).flat_map(live).collect(),
-            alive_bitsets: sources.iter().map(|source| source.alive_bitset().map(|alive| alive.bitset().clone())).collect(),
-        })
-    } else {
-        MergeRowOrder::Stack(StackMergeOrder::stack(&columns))
-    };
-
-    // The merged segment has a column for each field with doc values, also if no source has.
-    let schema = target.schema();
-    let with_doc_values = schema.fields().map(|(_, entry)| entry).filter(|entry| entry.is_fast());
-    let required: Vec<(String, ColumnType)> =
-        with_doc_values.filter_map(|entry| Some((entry.name().to_owned(), column_type(entry.field_type().value_type())?))).collect();
-
-    let mut file = target.open_write(SegmentComponent::FastFields)?;
-    merge_columnar(&columns, &required, order, &mut file)?;
-    Ok(file.terminate()?)
-}
-
-/// Returns the type of the column of a field with values of this type.
-pub(crate) fn column_type(value_type: Type) -> Option<ColumnType> {
-    Some(match value_type {
-        Type::I64 => ColumnType::I64,
-        Type::U64 => ColumnType::U64,
-        Type::F64 => ColumnType::F64,
-        Type::Bool => ColumnType::Bool,
-        Type::IpAddr => ColumnType::IpAddr,
-        Type::Str => ColumnType::Str,
-        _ => return None,
-    })
 }

@@ -3,8 +3,12 @@
 //! tantivy has its own segment writer, which takes any document, keeps the terms of all fields in one table, and its doc values in another.
 //! This one collects each field's values once, in [`Numbers`] or [`Texts`], and derives both postings and column from them. Stored fields
 //! are left to tantivy. Both writers produce identical bytes, which tests check, except that this one shares other nodes of a term
-//! dictionary. It also marks texts without tokens, can leave overlapping tokens out of a field's length, and takes term frequencies.
+//! dictionary, and gives IP addresses other codes. It also marks texts without tokens, can leave overlapping tokens out of a field's
+//! length, and takes term frequencies.
 
+pub(crate) mod addresses;
+mod bit_packer;
+pub(crate) mod column_file;
 mod columns;
 mod field_terms;
 mod numbers;

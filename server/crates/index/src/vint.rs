@@ -28,6 +28,15 @@ pub(crate) fn take_wide_number(bytes: &mut &[u8]) -> Option<u128> {
     None
 }
 
+/// Appends a `VIntU128`.
+pub(crate) fn put_wide_number(bytes: &mut Vec<u8>, mut value: u128) {
+    while value >= 0x80 {
+        bytes.push((value & 0x7f) as u8);
+        value >>= 7;
+    }
+    bytes.push(value as u8 | 0x80);
+}
+
 /// Appends a `VInt`.
 pub fn put_number(bytes: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {

@@ -13,9 +13,9 @@ use tantivy::directory::OwnedBytes;
 
 /// The header has the number of rows, in up to five bytes, and the id of the codec.
 const HEADER_BYTES_MAX: usize = 6;
-const COMPACT_SPACE: u8 = 1;
+pub(crate) const COMPACT_SPACE: u8 = 1;
 /// The footer begins with flags that are not in use.
-const FLAGS_BYTES: usize = 8;
+pub(crate) const FLAGS_BYTES: usize = 8;
 
 /// Up to this many ranges, each is a sample. Beyond, the samples move apart, up to `STRIDE_MAX` ranges.
 const DENSE_SAMPLES: usize = 2_048;

@@ -6,7 +6,7 @@
 //! [`SegmentView::numbers`] returns a [`NumberColumn`]. It has bounds on the values of each block of 512 rows without reading the
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
 
-mod addresses;
+pub(crate) mod addresses;
 mod cached;
 mod counts;
 mod cursor;

@@ -1,5 +1,6 @@
 //! Merges the terms, postings and positions of each field.
 
+use super::heads::Heads;
 use crate::inverted::cursor::TermCursor;
 use crate::inverted::dictionary::LazyDictionary;
 use crate::segment_writer::postings::{BLOCK_DOCS, InvertedField, InvertedFiles};
@@ -43,56 +44,30 @@ pub(super) fn merge(readers: &[SegmentReader], target: &Segment) -> tantivy::Res
     Ok(files.close()?)
 }
 
-/// A source that has further terms.
-struct Head {
-    /// The first bytes of its current term, which decide most comparisons.
-    prefix: u64,
-    source: usize,
-}
-
 fn merge_field(sources: &[SourceField<'_>], to: &mut InvertedField<'_>) -> tantivy::Result<()> {
     let mut cursors = sources.iter().map(|source| TermCursor::new(&source.dictionary)).collect::<io::Result<Vec<_>>>()?;
-    // In descending order of term and source.
-    let mut heads = Vec::new();
-    (0..sources.len()).for_each(|source| advance(source, &mut cursors, &mut heads));
-
-    let mut entries: Vec<(usize, TermInfo)> = Vec::new();
+    let mut heads = Heads::default();
+    let mut equal: Vec<usize> = (0..sources.len()).collect();
+    let mut entries: Vec<TermInfo> = Vec::new();
     let mut deltas = Vec::new();
-    while let Some(least) = heads.pop() {
-        let term = cursors[least.source].term();
-        entries.push((least.source, cursors[least.source].info()?));
-        while let Some(equal) = heads.pop_if(|head| head.prefix == least.prefix && cursors[head.source].term() == term) {
-            entries.push((equal.source, cursors[equal.source].info()?));
+    loop {
+        for source in equal.drain(..) {
+            if cursors[source].advance() {
+                heads.insert(source, |source| cursors[source].term());
+            }
         }
+        let Some(term) = heads.take_least(&mut equal, |source| cursors[source].term()) else { return Ok(()) };
 
-        to.begin_term(entries.iter().map(|(_, info)| info.doc_freq as usize).sum());
-        for (source, info) in &entries {
+        entries.clear();
+        for source in &equal {
+            entries.push(cursors[*source].info()?);
+        }
+        to.begin_term(entries.iter().map(|info| info.doc_freq as usize).sum());
+        for (source, info) in equal.iter().zip(&entries) {
             sources[*source].copy_term(info, &mut deltas, to)?;
         }
         to.end_term(term)?;
-
-        entries.drain(..).for_each(|(source, _)| advance(source, &mut cursors, &mut heads));
     }
-    Ok(())
-}
-
-/// Moves a source to its next term, and to its place among the `heads`. A heap would be slower: there are few sources, and one with
-/// ascending ids stays the least for long.
-fn advance(source: usize, cursors: &mut [TermCursor<'_>], heads: &mut Vec<Head>) {
-    if !cursors[source].advance() {
-        return;
-    }
-    let term = cursors[source].term();
-    let mut first = [0; size_of::<u64>()];
-    match term.first_chunk() {
-        Some(bytes) => first = *bytes,
-        None => first[..term.len()].copy_from_slice(term),
-    }
-    let prefix = u64::from_be_bytes(first);
-    let is_greater =
-        |head: &Head| head.prefix > prefix || (head.prefix == prefix && (cursors[head.source].term(), head.source) > (term, source));
-    let place = heads.iter().rposition(is_greater).map_or(0, |at| at + 1);
-    heads.insert(place, Head { prefix, source });
 }
 
 /// The inverted index of a segment that is merged.

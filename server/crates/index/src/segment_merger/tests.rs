@@ -3,7 +3,7 @@
 use super::*;
 use crate::index_document::IndexValue;
 use crate::segment_writer::SegmentWriter;
-use crate::segment_writer::tests::{Document, document, read, schema, seeded_documents, terms};
+use crate::segment_writer::tests::{Document, columns, document, read, schema, seeded_documents, terms};
 use tandem_common::hash::murmur3_128;
 use tantivy::directory::{OwnedBytes, RamDirectory};
 use tantivy::fastfield::{AliveBitSet, write_alive_bitset};
@@ -79,7 +79,7 @@ fn merge_with_both(schema: Schema, sources: &[Source<'_>], from: Compressor, to:
     let theirs = theirs.searchable_segments().unwrap().remove(0);
     assert_eq!(max_doc, theirs.meta().max_doc());
     assert!(read(&ours, "fieldnorm") == read(&theirs, "fieldnorm"), "norms");
-    assert!(read(&ours, "fast") == read(&theirs, "fast"), "columns");
+    assert!(columns(&ours) == columns(&theirs), "columns");
     assert!(postings_bytes(&ours) == postings_bytes(&theirs), "postings");
     assert!(content(&ours) == content(&theirs), "content");
     ours

@@ -1,35 +1,24 @@
-//! Writes the doc values of a segment from lists of values. Their parts are encoded by tantivy.
+//! Writes the doc values of a segment from lists of values. Most of their parts are encoded by tantivy.
 //!
 //! tantivy's own writer finds a column by its name for every value, and keeps a second dictionary of the strings that are also terms.
-//!
-//! The file has the columns in the order of their names, a table of their ranges, and a footer. A column has a dictionary if it holds
-//! strings, an index of its documents, its values, and the lengths of the parts before those.
 
-use crate::segment_merger::column_type;
+use super::addresses;
+use super::column_file::{CODECS, ColumnFile, type_of};
 use std::io::{self, Write};
 use tantivy::DocId;
 use tantivy::columnar::ColumnType;
 use tantivy::columnar::column_index::{SerializableColumnIndex, SerializableOptionalIndex, serialize_column_index};
-use tantivy::columnar::column_values::{CodecType, serialize_column_values_u128, serialize_u64_based_column_values};
+use tantivy::columnar::column_values::{CodecType, serialize_u64_based_column_values};
 use tantivy::schema::{FieldEntry, Type};
-use tantivy_sstable::{RangeSSTable, SSTable as _, VoidSSTable};
+use tantivy_sstable::{SSTable as _, VoidSSTable};
 
 /// The code of an index in which a document may have several values.
 const MULTI_VALUED: u8 = 2;
-
-/// The version of the format, and its magic number.
-const FOOTER: [u8; 8] = [2, 0, 0, 0, 2, 113, 119, 66];
 
 /// The encoded columns of a segment.
 pub(super) struct Columns<'s> {
     max_doc: DocId,
     encoded: Vec<(&'s str, ColumnType, Vec<u8>)>,
-}
-
-/// The type of a field's column, if it has one. tantivy ends a name at a NUL, and so leaves such a column out.
-fn type_of(entry: &FieldEntry) -> Option<ColumnType> {
-    let column_type = column_type(entry.field_type().value_type())?;
-    (entry.is_fast() && !entry.name().contains('\0')).then_some(column_type)
 }
 
 /// In all methods, `docs` has the document of each value, in ascending order. A field without doc values is passed over.
@@ -54,7 +43,7 @@ impl<'s> Columns<'s> {
         self.add(entry, |max_doc| {
             let mut bytes = Vec::new();
             let index_bytes = put_index(&mut bytes, docs, max_doc)?;
-            serialize_column_values_u128::<u128>(&addresses, &mut bytes)?;
+            addresses::write(|| addresses.iter().copied(), &mut bytes)?;
             bytes.extend(index_bytes.to_le_bytes());
             Ok(bytes)
         })
@@ -92,27 +81,19 @@ impl<'s> Columns<'s> {
 
     pub(super) fn write(mut self, to: &mut impl Write) -> io::Result<()> {
         self.encoded.sort_unstable_by_key(|(name, ..)| *name);
-        let (mut ranges, mut start) = (RangeSSTable::writer(Vec::<u8>::new()), 0);
+        let mut file = ColumnFile::new(to);
         for (name, column_type, bytes) in self.encoded {
-            let end = start + bytes.len() as u64;
-            let mut key = name.as_bytes().to_vec();
-            key.extend([0, column_type.to_code()]);
-            ranges.insert(key, &(start..end))?;
-            to.write_all(&bytes)?;
-            start = end;
+            file.write_all(&bytes)?;
+            file.end_column(name, column_type);
         }
-        let ranges = ranges.finish()?;
-        to.write_all(&ranges)?;
-        to.write_all(&(ranges.len() as u64).to_le_bytes())?;
-        to.write_all(&self.max_doc.to_le_bytes())?;
-        to.write_all(&FOOTER)
+        file.finish(self.max_doc)
     }
 }
 
 /// Appends a column of numbers to `bytes`.
 fn with_numbers(mut bytes: Vec<u8>, docs: &[DocId], numbers: &[u64], max_doc: DocId) -> io::Result<Vec<u8>> {
     let index_bytes = put_index(&mut bytes, docs, max_doc)?;
-    serialize_u64_based_column_values::<u64>(&numbers, &[CodecType::Bitpacked, CodecType::BlockwiseLinear], &mut bytes)?;
+    serialize_u64_based_column_values::<u64>(&numbers, &CODECS, &mut bytes)?;
     bytes.extend(index_bytes.to_le_bytes());
     Ok(bytes)
 }

@@ -3,6 +3,7 @@
 //! The locations are stored in blocks. The header of a block has its first term in full. Its other terms are bit-packed, with offsets from
 //! those of the first.
 
+use super::bit_packer::BitPacker;
 use super::transducer::Transducer;
 use std::io::{self, Write};
 use tantivy::postings::TermInfo;
@@ -51,7 +52,7 @@ impl<'f> TermDictionary<'f> {
             self.headers.extend((range.len() as u32).to_le_bytes());
         }
         self.headers.extend([documents_bits, postings_bits, positions_bits]);
-        let mut packer = BitPacker { bytes: &mut self.packed, rest: 0, rest_bits: 0 };
+        let mut packer = BitPacker::new(&mut self.packed);
         for info in others {
             packer.put(info.postings_range.start - postings, postings_bits);
             packer.put(info.positions_range.start - positions, positions_bits);
@@ -59,8 +60,7 @@ impl<'f> TermDictionary<'f> {
         }
         packer.put(postings_bytes, postings_bits);
         packer.put(positions_bytes, positions_bits);
-        // Completes the last byte.
-        packer.put(0, 7);
+        packer.finish();
         self.block.clear();
     }
 
@@ -77,24 +77,4 @@ impl<'f> TermDictionary<'f> {
 
 fn bits_of(number: usize) -> u8 {
     (usize::BITS - number.leading_zeros()) as u8
-}
-
-/// Appends numbers of up to 56 bits, lowest bit first.
-struct BitPacker<'a> {
-    bytes: &'a mut Vec<u8>,
-    /// The bits that do not fill a byte yet.
-    rest: u64,
-    rest_bits: u8,
-}
-
-impl BitPacker<'_> {
-    fn put(&mut self, number: usize, bits: u8) {
-        self.rest |= (number as u64) << self.rest_bits;
-        self.rest_bits += bits;
-        while self.rest_bits >= 8 {
-            self.bytes.push(self.rest as u8);
-            self.rest >>= 8;
-            self.rest_bits -= 8;
-        }
-    }
 }

@@ -4,6 +4,7 @@ use super::*;
 use proptest::prelude::*;
 use std::net::Ipv6Addr;
 use tandem_common::hash::murmur3_128;
+use tantivy::columnar::{ColumnType, ColumnarReader, DynamicColumn, DynamicColumnHandle};
 use tantivy::directory::CompositeFile;
 use tantivy::indexer::AddOperation;
 use tantivy::postings::TermInfo;
@@ -77,9 +78,23 @@ fn differences(documents: &[Document]) -> Vec<&'static str> {
     }
     library.finalize().unwrap();
     let ours = writer.finish().unwrap();
-    let extensions = ["fieldnorm", "idx", "pos", "fast", "store"].into_iter();
+    let extensions = ["fieldnorm", "idx", "pos", "store"].into_iter();
     let differing = extensions.filter(|extension| read(&ours, extension) != read(&theirs, extension));
+    let differing = differing.chain((columns(&ours) != columns(&theirs)).then_some("fast"));
     differing.chain((terms(&ours) != terms(&theirs)).then_some("term")).collect()
+}
+
+/// Returns the name and the bytes of each column. For addresses, whose codes are a writer's choice, it gives their documents and values.
+pub(crate) fn columns(segment: &Segment) -> Vec<(String, ColumnType, Vec<u8>)> {
+    let file = ColumnarReader::open(read(segment, "fast")).unwrap();
+    let content = |handle: &DynamicColumnHandle| match handle.open().unwrap() {
+        DynamicColumn::IpAddr(column) => {
+            let values: Vec<Vec<Ipv6Addr>> = (0..file.num_docs()).map(|doc| column.values_for_doc(doc).collect()).collect();
+            format!("{} {values:?}", column.get_cardinality()).into_bytes()
+        }
+        _ => handle.file_slice().read_bytes().unwrap().to_vec(),
+    };
+    file.iter_columns().unwrap().map(|(name, handle)| (name, handle.column_type(), content(&handle))).collect()
 }
 
 /// Returns the terms of all fields with their entries, as tantivy streams them. Each must also be found by a lookup.
