@@ -11,6 +11,7 @@ mod collate;
 mod completion;
 mod contexts;
 mod distance;
+mod fuzzy_automaton;
 mod generator;
 mod language_model;
 mod phrase;

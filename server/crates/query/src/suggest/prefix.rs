@@ -1,13 +1,15 @@
 //! Matches the start of a completion key against an exact prefix, a fuzzy prefix or a regular expression.
 
+use super::fuzzy_automaton::FuzzyAutomaton;
 use super::weights::prefix_end;
 use crate::query::Fuzziness;
 use crate::query::automaton::TermAutomaton;
 use std::ops::Range;
-use tandem_common::Result;
 use tandem_common::json::{Node, ObjectField};
+use tandem_common::{Result, budget};
 use tantivy::termdict::TermDictionary;
-use tantivy_fst::Automaton as _;
+use tantivy_fst::Automaton;
+use tantivy_fst::automaton::AlwaysMatch;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FuzzyOptions {
@@ -78,17 +80,36 @@ impl<'p> Prefix<'p> {
     pub(super) fn ranges(&self, dictionary: &TermDictionary, context: &[u8]) -> Result<Vec<(Range<usize>, usize)>> {
         let exact: &[u8] = if let Prefix::Exact(exact) | Prefix::Fuzzy { exact, .. } = self { exact } else { &[] };
         let start = [context, exact].concat();
-        let mut terms = dictionary.range().ge(&start).into_stream()?;
-        let (mut ranges, mut has_term) = (Vec::new(), terms.advance());
-        while has_term && let Some(entry) = terms.key().strip_prefix(start.as_slice()) {
-            let (first, verdict) = (terms.term_ord() as usize, self.match_key(entry.split(|byte| *byte == 0).next().unwrap_or_default()));
-            if let Some(verdict) = &verdict {
-                let next = prefix_end(terms.key().split_at(start.len() + verdict.length).0);
-                terms = dictionary.range().ge(next).into_stream()?;
+        match self {
+            Prefix::Fuzzy { rest, options, .. } => {
+                self.ranges_among(dictionary, &start, &FuzzyAutomaton::new(&start, rest, options.edits, options.unicode_aware))
             }
-            has_term = terms.advance();
-            let end = if has_term { terms.term_ord() as usize } else { dictionary.num_terms() };
-            ranges.extend(verdict.and_then(|verdict| verdict.boost).map(|boost| (first..end, boost)));
+            _ => self.ranges_among(dictionary, &start, &AlwaysMatch),
+        }
+    }
+
+    /// As [`Self::ranges`], for the entries that begin with `start`. It looks only at `candidates`, which must include all that match.
+    fn ranges_among<A>(&self, dictionary: &TermDictionary, start: &[u8], candidates: &A) -> Result<Vec<(Range<usize>, usize)>>
+    where
+        A: Automaton<State: Clone>,
+    {
+        let mut ranges = Vec::new();
+        let mut terms = dictionary.search(candidates).ge(start).into_stream()?;
+        while terms.advance()
+            && let Some(entry) = terms.key().strip_prefix(start)
+        {
+            budget::tick();
+            let Some(verdict) = self.match_key(entry.split(|byte| *byte == 0).next().unwrap_or_default()) else { continue };
+            let next = prefix_end(&terms.key()[..start.len() + verdict.length]);
+            if let Some(boost) = verdict.boost {
+                let mut behind = dictionary.range().ge(&next).into_stream()?;
+                let end = if behind.advance() { behind.term_ord() as usize } else { dictionary.num_terms() };
+                ranges.push((terms.term_ord() as usize..end, boost));
+            }
+            if verdict.length == 0 {
+                break;
+            }
+            terms = dictionary.search(candidates).ge(next).into_stream()?;
         }
         Ok(ranges)
     }
@@ -144,4 +165,50 @@ fn match_fuzzy(typed: &[&[u8]], key: &[u8], options: FuzzyOptions) -> Option<Pre
     }
     let common = typed.iter().copied().flatten().zip(key).take(length).take_while(|(a, b)| a == b).count();
     Some(PrefixMatch { length, boost: Some(common) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::fast_paths::Random;
+    use std::collections::BTreeSet;
+    use tantivy::postings::TermInfo;
+    use tantivy::termdict::TermDictionaryBuilder;
+
+    fn word(random: &mut Random, length_max: u64) -> String {
+        (0..=random.below(length_max)).map(|_| *random.of(&['a', 'b', 'c', 'é', 'ê', '語'])).collect()
+    }
+
+    #[test]
+    fn a_fuzzy_prefix_finds_the_entries_that_a_check_of_each_finds() {
+        let mut random = Random(1);
+        let long = "ab".repeat(40);
+        let mut entry = |number: usize| format!("{}{}\0weight", if number % 50 == 0 { &long } else { "" }, word(&mut random, 7));
+        let entries: BTreeSet<String> = (0..1_500).map(&mut entry).collect();
+        let mut builder = TermDictionaryBuilder::create(Vec::new()).unwrap();
+        entries.iter().for_each(|entry| builder.insert(entry, &TermInfo::default()).unwrap());
+        let dictionary = TermDictionary::open(builder.finish().unwrap().into()).unwrap();
+
+        let mut found_in_all = 0;
+        for round in 0..200 {
+            let typed = format!("{}{}", if round % 20 == 0 { &long[1..] } else { "" }, word(&mut random, 6));
+            let options = FuzzyOptions {
+                edits: random.below(3) as usize,
+                transpositions: random.below(3) > 0,
+                min_length: 3,
+                prefix_length: random.below(3) as usize,
+                unicode_aware: random.below(2) == 0,
+            };
+            let prefix = Prefix::fuzzy(typed.as_bytes(), options);
+            let Prefix::Fuzzy { exact, .. } = prefix else { unreachable!() };
+            let boost = |entry: &String| prefix.match_key(entry.split('\0').next()?.as_bytes().strip_prefix(exact)?)?.boost;
+            let expected: Vec<_> = entries.iter().enumerate().filter_map(|(ordinal, entry)| Some((ordinal, boost(entry)?))).collect();
+
+            let ranges = prefix.ranges(&dictionary, b"").unwrap();
+            let found: Vec<_> = ranges.into_iter().flat_map(|(range, boost)| range.map(move |ordinal| (ordinal, boost))).collect();
+            assert_eq!(found, expected, "{typed} {options:?}");
+            found_in_all += found.len();
+        }
+        assert!(found_in_all > 1_000);
+    }
 }
