@@ -10,11 +10,20 @@ use tantivy::Index;
 use tantivy::index::{SegmentId, SegmentMeta};
 use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy as _};
 
-/// Segments of similar size are merged once there are this many, because a refresh reopens every segment.
+/// The segments of the lowest level are merged once there are this many, because a refresh reopens every segment.
 const SEGMENTS_PER_LEVEL: usize = 8;
 
-/// Segments with fewer documents all belong to the lowest level.
-const LEVEL_FLOOR_DOCS: u32 = 10_000;
+/// A higher level waits for more, because its merges cost by their documents.
+const SEGMENTS_PER_HIGHER_LEVEL: usize = 12;
+
+/// The binary logarithm of the ratio of sizes in a level. Merges yield all sizes, so narrow levels would each stay nearly full.
+const LEVEL_SPAN: f64 = 2.25;
+
+/// Smaller segments count as having this many documents.
+const LEVEL_FLOOR_DOCS: u32 = 3_500;
+
+/// The largest segments that are within the span of the floor.
+const LOWEST_LEVEL_DOCS_MAX: u32 = 16_650;
 
 /// No merge of several segments has more live documents, because its time and its memory grow with them. As in Lucene, a segment with more
 /// than half as many is not merged with others. The same goes for the limit in bytes.
@@ -51,6 +60,7 @@ impl MergePolicy {
         let mut inner = LogMergePolicy::default();
         inner.set_min_num_segments(SEGMENTS_PER_LEVEL);
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
+        inner.set_level_log_size(LEVEL_SPAN);
         inner.set_del_docs_ratio_before_merge(DELETED_RATIO_MAX);
         Self { inner, limits: MergeLimits::new(shard, folder, index), draining: DrainingSegments::default() }
     }
@@ -66,6 +76,7 @@ impl MergePolicy {
         let mergeable: Vec<SegmentMeta> = segments.iter().filter(|segment| !self.is_full_size(segment)).cloned().collect();
         let mut candidates = self.inner.compute_merge_candidates(&without_sparse_top_level(&mergeable));
         for candidate in &mut candidates {
+            postpone_higher_level(candidate, &segments);
             postpone_tiny(candidate, &segments);
             leave_out_largest(candidate, &segments);
             self.limits.fit_bytes(&mut candidate.0, &segments);
@@ -109,6 +120,15 @@ fn is_in_top_level(segment: &SegmentMeta) -> bool {
 fn without_sparse_top_level(segments: &[SegmentMeta]) -> Vec<SegmentMeta> {
     let is_full = segments.iter().filter(|segment| is_in_top_level(segment)).count() >= SEGMENTS_IN_TOP_LEVEL;
     segments.iter().filter(|segment| is_full || !is_in_top_level(segment)).cloned().collect()
+}
+
+/// Empties a merge above the lowest level, unless that level is full or has many deletes.
+fn postpone_higher_level(candidate: &mut MergeCandidate, segments: &[SegmentMeta]) {
+    let chosen = || segments.iter().filter(|segment| candidate.0.contains(&segment.id()));
+    let is_higher = chosen().any(|segment| segment.num_docs() > LOWEST_LEVEL_DOCS_MAX);
+    if is_higher && candidate.0.len() < SEGMENTS_PER_HIGHER_LEVEL && !chosen().any(has_many_deletes) {
+        candidate.0.clear();
+    }
 }
 
 /// Reduces a merge with tiny segments to those of similar size, and empties it unless they fill a level or have many deletes. Otherwise
@@ -210,6 +230,15 @@ mod tests {
             check(&segments);
         }
         (segments, rewritten)
+    }
+
+    #[test]
+    fn segments_of_all_sizes_do_not_each_keep_a_level_of_their_own() {
+        let (index, mut policy) = policy();
+        let sizes = [20_000, 35_000, 60_000, 105_000, 180_000].into_iter().flat_map(|documents| [documents; 7]);
+        let segments: Vec<SegmentMeta> = sizes.map(|documents| index.new_segment_meta(SegmentId::generate_random(), documents)).collect();
+        assert_eq!(policy.due(&segments).iter().map(Vec::len).collect::<Vec<_>>(), [21, 14]);
+        assert!(policy.due(&segments[..SEGMENTS_PER_HIGHER_LEVEL - 1]).is_empty());
     }
 
     #[test]
