@@ -26,7 +26,7 @@ const SEARCH_MARGIN: f32 = 2.0;
 /// The same for a scan, which is expected to miss nothing.
 const SCAN_MARGIN: f32 = 3.5;
 /// A scan checks its budget once for this many vectors.
-const SCAN_STEP: u32 = 64;
+const SCAN_STEP: usize = 64;
 
 /// The vectors of one field in one segment, and their graph.
 pub struct SegmentVectors {
@@ -117,7 +117,8 @@ impl SegmentVectors {
         Some(Point { floats: buffer, squared_norm: None })
     }
 
-    pub(super) fn ordinal_of(&self, doc: DocId) -> Option<u32> {
+    /// Returns the ordinal of the vector of a document, if it has one.
+    pub fn ordinal_of(&self, doc: DocId) -> Option<u32> {
         let docs = self.docs();
         if docs.get(doc as usize) == Some(&doc) { Some(doc) } else { docs.binary_search(&doc).ok().map(|ordinal| ordinal as u32) }
     }
@@ -165,18 +166,20 @@ impl SegmentVectors {
         Graph::read(self.points(), self.graph.as_ref()?)
     }
 
-    /// Compares the query with every accepted vector. Returns at least the wanted ones, with exact distances and in any order.
-    pub fn scan(&self, query: &[f32], accepts: &dyn Fn(u32) -> bool, wanted: &Wanted<'_>) -> Vec<Neighbor> {
+    /// Compares the query with each of the `accepted` ordinals. Returns at least the wanted ones, with exact distances and in any order.
+    pub fn scan(&self, query: &[f32], accepted: &mut dyn Iterator<Item = u32>, wanted: &Wanted<'_>) -> Vec<Neighbor> {
         let points = self.points();
         let probe = Probe::new(Points { codes: points.quantized(), ..points }, query);
-        let count = self.docs().len() as u32;
         let mut found = Vec::new();
         let mut ordinals: Vec<u32> = Vec::new();
-        for start in (0..count).step_by(SCAN_STEP as usize) {
+        loop {
             budget::tick();
             budget::check_slice();
             ordinals.clear();
-            ordinals.extend((start..count.min(start + SCAN_STEP)).filter(|ordinal| accepts(*ordinal)));
+            ordinals.extend((&mut *accepted).take(SCAN_STEP));
+            if ordinals.is_empty() {
+                break;
+            }
             probe.measure(&mut ordinals, None, &mut found);
         }
         if probe.needs_rescoring() { rescore(&probe, found, wanted, SCAN_MARGIN) } else { found }

@@ -151,7 +151,7 @@ fn a_scan_of_any_encoding_has_the_bits_of_single_distances() {
     for (space, encoding, stored) in cases {
         let vectors = Stored::new(space, encoding, stored).without_graph();
         assert_eq!(vectors.of_doc(50).unwrap(), stored[50]);
-        let mut found = vectors.scan(&stored[3], &|_| true, &top_ten());
+        let mut found = vectors.scan(&stored[3], &mut (0..vectors.docs().len() as u32), &top_ten());
         found.sort();
         let found: Vec<f32> = found.iter().map(|found| found.distance).collect();
         assert_eq!(found[..10], exact_distances(&vectors, &stored[3], &|_| true)[..10], "{space:?}, {encoding:?}");
@@ -185,11 +185,11 @@ fn vectors_and_queries_that_are_too_large_for_a_code_are_compared_exactly() {
     let huge = vec![1e18; WIDTH];
     let vectors = Stored::new(L2, Encoding::Quantized(Bits8), &stored).without_graph();
     assert!(vectors.is_quantized());
-    assert_eq!(vectors.scan(&huge, &|_| true, &top_ten()).len(), 20);
+    assert_eq!(vectors.scan(&huge, &mut (0..vectors.docs().len() as u32), &top_ten()).len(), 20);
     stored.push(huge);
     let vectors = Stored::new(L2, Encoding::Quantized(Bits8), &stored).without_graph();
     assert!(!vectors.is_quantized());
-    assert_eq!(vectors.scan(&stored[20], &|_| true, &top_ten()).into_iter().min().unwrap().ordinal, 20);
+    assert_eq!(vectors.scan(&stored[20], &mut (0..vectors.docs().len() as u32), &top_ten()).into_iter().min().unwrap().ordinal, 20);
 }
 
 /// If this fails, the codes in existing segments no longer fit the queries.
@@ -212,5 +212,5 @@ fn a_vector_search_stops_at_the_end_of_its_slice() {
     let query = [0.0; WIDTH];
     assert!(budget::within(Duration::ZERO, || vectors.search(&query, 30, &|_| true, usize::MAX, &top_ten())).is_none());
     budget::checkpoint();
-    assert!(budget::within(Duration::ZERO, || vectors.scan(&query, &|_| true, &top_ten())).is_none());
+    assert!(budget::within(Duration::ZERO, || vectors.scan(&query, &mut (0..vectors.docs().len() as u32), &top_ten())).is_none());
 }

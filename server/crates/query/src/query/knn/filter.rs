@@ -50,7 +50,13 @@ impl VectorFilter {
         let blocks = (leaf.segment.max_doc() as usize).div_ceil(BLOCK);
         let read = |filter: &Filter| -> Result<Vec<BlockBits>> {
             let mut matches = filter.open(leaf, Order::Ascending)?;
-            (0..blocks).map(|block| matches.block(block)).collect()
+            let mut bits = vec![[0; BLOCK / 64]; blocks];
+            let mut block = matches.next(0);
+            while block < blocks {
+                bits[block] = matches.block(block)?;
+                block = matches.next(block + 1);
+            }
+            Ok(bits)
         };
         let selected = |is_selected: &dyn Fn(DocId) -> bool| {
             let mut bits = vec![[0; BLOCK / 64]; blocks];

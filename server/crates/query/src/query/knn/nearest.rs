@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::KNN_FILTERED_EXACT_THRESHOLD;
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BlockBits, seq_no_of};
+use tandem_index::columns::{BlockBits, seq_no_of, set_bits};
 use tandem_index::vectors::{Neighbor, SegmentVectors, Wanted, cut_after_ties, distance, score};
 use tandem_mapping::field_types::SpaceType;
 use tantivy::index::SegmentId;
@@ -60,6 +60,14 @@ impl Candidates<'_> {
         }
         let doc = self.vectors.docs()[ordinal as usize];
         self.filtered.as_ref().map_or_else(|| !self.leaf.segment.is_deleted(doc), |blocks| has(blocks, doc))
+    }
+
+    /// Yields the ordinals that it [accepts](Self::accepts), at a cost that grows with the matches of the filter.
+    fn accepted(&self) -> Box<dyn Iterator<Item = u32> + '_> {
+        match &self.filtered {
+            Some(blocks) => Box::new(set_bits(blocks.as_flattened()).filter_map(|doc| self.vectors.ordinal_of(doc as DocId))),
+            None => Box::new((0..self.vectors.docs().len() as u32).filter(|ordinal| self.accepts(*ordinal))),
+        }
     }
 
     /// Whether `found` has so many copies of one vector that the graph may not lead to all of them: it links only a few to each other.
@@ -119,7 +127,9 @@ impl<'n> Nearest<'n> {
             let Some(vectors) = leaf.view.vectors(self.field)? else { continue };
             let roots = nested.map(|nested| around(leaf.segment, nested.path, None)).transpose().map_err(index_error)?;
             let filtered = filter.as_ref().map(|filter| filter.matches(leaf, vectors.docs(), roots.as_ref())).transpose()?;
-            segments.push(Candidates { leaf, vectors, roots, filtered });
+            if filtered.as_ref().is_none_or(|blocks| set_bits(blocks.as_flattened()).next().is_some()) {
+                segments.push(Candidates { leaf, vectors, roots, filtered });
+            }
         }
         Ok(segments)
     }
@@ -164,7 +174,7 @@ impl<'n> Nearest<'n> {
     fn exact(&self, segment: &Candidates<'_>, is_competitive: &dyn Fn(f32) -> bool) -> Vec<Neighbor> {
         let mut wanted = Wanted { count: self.limit, is_competitive, rescored_max: usize::MAX };
         loop {
-            let mut found = segment.vectors.scan(&self.query.vector, &|ordinal| segment.accepts(ordinal), &wanted);
+            let mut found = segment.vectors.scan(&self.query.vector, &mut segment.accepted(), &wanted);
             found.retain(|found| is_competitive(found.distance));
             if segment.roots.is_none() {
                 return found;
