@@ -10,10 +10,11 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use tandem_common::json::{Node, java_double};
 use tandem_common::{Error, Result};
-use tandem_index::columns::NumberColumn;
+use tandem_index::columns::{BLOCK, BlockBits, NumberColumn};
 use tandem_mapping::FieldType;
 use tandem_mapping::distance::{EARTH_RADIUS, UNITS, distance};
 use tandem_mapping::field_types::GeoPoint;
+use tantivy::columnar::Cardinality;
 use tantivy::{DocId, SegmentReader};
 
 /// The options of a `_geo_distance` sort.
@@ -163,6 +164,27 @@ impl Distances {
         let (Some(column), [origin]) = (&self.column, self.origins.as_slice()) else { return 0.0 };
         let bound = |point: GeoPoint| distance_at_least(*origin, point).max(self.arc_bounds.map_or(0.0, |bounds| bounds.at_least(point)));
         column.values(doc).map(GeoPoint::decode).map(bound).fold(f64::INFINITY, f64::min) / self.unit
+    }
+
+    /// Clears the bits of documents of a block whose latitude alone puts them beyond `distance`. It leads the encoding of a point, so this
+    /// only compares numbers. `points` is room to decode them.
+    pub(crate) fn keep_within(&self, distance: f64, block: usize, points: &mut [u64; BLOCK], bits: &mut BlockBits) {
+        let (Some(column), [origin]) = (&self.column, self.origins.as_slice()) else { return };
+        if !distance.is_finite() || column.cardinality() == Cardinality::Multivalued {
+            return;
+        }
+        let degrees = (distance * self.unit / EARTH_RADIUS).to_degrees() * 1.000_01 + 1e-6;
+        let low = GeoPoint { latitude: (origin.latitude - degrees).max(-90.0), longitude: -180.0 }.encode();
+        let high = GeoPoint { latitude: (origin.latitude + degrees).min(90.0), longitude: 180.0 }.encode();
+        if column.document_bounds(block).0.is_none_or(|(least, most)| most < low || least > high) {
+            return bits.fill(0);
+        }
+
+        let present = column.read_documents(block, points);
+        for ((word, present), points) in bits.iter_mut().zip(present).zip(points.chunks(64)) {
+            let is_near = |point: &u64| point.wrapping_sub(low) <= high - low;
+            *word &= present & points.iter().enumerate().fold(0, |near, (at, point)| near | u64::from(is_near(point)) << at);
+        }
     }
 }
 

@@ -19,8 +19,7 @@ use smallvec::SmallVec;
 use std::cmp::Ordering;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
-use tandem_index::columns::NumberColumn;
-use tandem_index::columns::TextColumn;
+use tandem_index::columns::{BLOCK, BlockBits, NumberColumn, TextColumn};
 use tandem_index::schema::entries_name;
 use tandem_mapping::field_types::{Rounding, flat_entry, number_of_query, parse_ip};
 use tandem_mapping::{FieldType, LeafField};
@@ -304,6 +303,15 @@ impl<'s> SortKey<'s> {
     /// Whether the key of a document is known to be above `worst` without computing it.
     pub(crate) fn exceeds(&self, reader: &KeyReader, doc: DocId, worst: u64) -> bool {
         matches!(reader, KeyReader::Distance(distances) if self.is_ascending() && key_of_double(distances.at_least(doc)) > worst)
+    }
+
+    /// As [`Self::exceeds`], for many documents of a block. Clears the bits of those that it rules out. `room` is overwritten.
+    pub(crate) fn drop_exceeding(&self, reader: &KeyReader, block: usize, worst: u64, room: &mut [u64; BLOCK], bits: &mut BlockBits) {
+        if let KeyReader::Distance(distances) = reader
+            && self.is_ascending()
+        {
+            distances.keep_within(tantivy::u64_to_f64(worst), block, room, bits);
+        }
     }
 
     /// Applies the sort order to a key from a reader.

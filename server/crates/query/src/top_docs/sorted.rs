@@ -156,10 +156,14 @@ impl Sorting<'_, '_> {
 
     /// Visits every match.
     fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline) -> Result<()> {
+        let mut room = Box::new([0; BLOCK]);
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
             while block != NO_BLOCK && !deadline.ends() {
-                let bits = segment.found.matches()?.block(block)?;
+                let mut bits = segment.found.matches()?.block(block)?;
+                if let (Some(key), Some(reader), false) = (self.keys.first(), segment.readers.first(), is_sparse(&bits)) {
+                    key.drop_exceeding(reader, block, best.worst_key(), &mut room, &mut bits);
+                }
                 self.offer_each(segment, block, &bits, best)?;
                 block = segment.found.matches()?.next(block + 1);
             }
