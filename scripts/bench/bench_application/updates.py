@@ -39,5 +39,6 @@ UPDATES: dict[str, tuple[int, Callable[[Shopper], Request]]] = {
     "update-bulk-script": (3, lambda user: bulk((number, INCREMENT) for number in distinct_products(user))),
     "update-one-counter": (2, lambda user: bulk([(user.product_number(), INCREMENT)] * BULK_UPDATES)),
     "update-single": (150, single),
-    "update-by-query": (3, by_query),
+    # Each request makes a segment, and eight segments make a merge.
+    "update-by-query": (8, by_query),
 }

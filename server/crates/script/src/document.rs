@@ -1,6 +1,6 @@
 //! A script's access to the current document.
 
-use super::{Number, Value};
+use super::{Number, Numbers, Value};
 use tandem_common::{Error, Result};
 
 /// The document that a script runs on. The defaults describe a document without fields.
@@ -46,6 +46,27 @@ pub trait Document {
     /// `_score`.
     fn score(&mut self) -> f64 {
         0.0
+    }
+
+    /// Moves to a document of the current batch. See [`crate::Runner::run_batch`].
+    fn select(&mut self, _place: usize) {}
+
+    /// [`Self::number`] of each document of the batch.
+    fn numbers(&mut self, field: usize, count: usize) -> Numbers {
+        let number = |place| {
+            self.select(place);
+            self.number(field)
+        };
+        (0..count).map(number).collect()
+    }
+
+    /// [`Self::score`] of each document of the batch.
+    fn scores(&mut self, count: usize) -> Numbers {
+        let score = |place| {
+            self.select(place);
+            Number::double(self.score())
+        };
+        (0..count).map(score).collect()
     }
 
     /// `params._source`. A runner asks once per run.

@@ -36,6 +36,7 @@ pub use contexts::ScriptContext;
 pub use decimal_format::DecimalFormat;
 pub use document::{Document, NoDocument};
 pub use library::TokenView;
+pub use machine::batch::Numbers;
 pub use machine::formula::Number;
 pub use request::{EXPRESSION_CONTEXTS, Script};
 pub use runner::{Compiled, Runner};

@@ -6,7 +6,7 @@ use super::machine::formula::Number;
 use super::machine::{Machine, State};
 use super::program::Program;
 use super::value::ReadOnly;
-use super::{Document, NoDocument, Script, Value};
+use super::{Document, NoDocument, Numbers, Script, Value};
 use std::fmt;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
@@ -100,6 +100,12 @@ impl Runner {
             return Ok(number);
         }
         self.execute(document).and_then(|value| value.double()).map_err(|fault| self.compiled.failure(*fault))
+    }
+
+    /// Computes the results of `count` documents at once, as far as that is faster. A document without a result here needs
+    /// [`Self::run_number`], which also reports its error.
+    pub fn run_batch(&mut self, document: &mut dyn Document, count: usize) -> Numbers {
+        self.machine(document).try_run_batch(count).unwrap_or_else(|| vec![None; count])
     }
 
     /// Runs a script that returns a boolean.

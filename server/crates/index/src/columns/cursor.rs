@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tantivy::DocId;
 
 /// A block is decoded if there were this many reads in the block before it.
-const DENSE_READS: u32 = 128;
+const DENSE_READS: u32 = 64;
 
 /// A reader of [`NumberColumn::first`] that is fastest in the order of the documents.
 pub struct FirstValues {

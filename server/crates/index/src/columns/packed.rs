@@ -353,8 +353,16 @@ impl Packed {
     /// As [`Self::read`], within a block.
     fn read_one_by_one(&self, first_row: usize, into: &mut [u64]) {
         let (head, data) = self.block(first_row / BLOCK);
-        for (at, to) in (first_row % BLOCK..).zip(into) {
-            *to = self.number(head.value(data, at));
+        let places = (first_row % BLOCK..BLOCK).zip(into);
+        // Most blocks have no slope, and are followed by enough data to read each value from a whole word.
+        if let Some(padded) = data.get(..head.bytes().len() + size_of::<u64>()).filter(|_| head.slope == 0) {
+            let (bits, mask, least, divisor) = (usize::from(head.bits), mask(head.bits), self.number(head.intercept), self.divisor);
+            for (at, to) in places {
+                let word = padded[at.wrapping_mul(bits) / 8..].first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
+                *to = least.wrapping_add((word >> (at.wrapping_mul(bits) % 8) & mask).wrapping_mul(divisor));
+            }
+        } else {
+            places.for_each(|(at, to)| *to = self.number(head.value(data, at)));
         }
     }
 }

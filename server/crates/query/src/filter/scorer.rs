@@ -1,7 +1,7 @@
 //! A scorer for a range of doc values, for the queries that are run by tantivy: joins, phrases and scoring functions with such a filter.
 //!
 //! It skips blocks by their bounds. In a block that may match it looks at single documents first, and decodes the block only once it has
-//! been asked for many, so that a rare clause beside it decodes none.
+//! been asked for many, or the block before it was. So a rare clause beside it decodes none.
 
 use super::Filter;
 use super::column::{InColumn, SINGLE_MAX};
@@ -60,7 +60,7 @@ struct ColumnScorer {
     block: usize,
     /// Its matches, once it has been decoded.
     bits: Option<BlockBits>,
-    /// How many of its documents have been looked at singly.
+    /// How many of its documents have been looked at.
     looks: u32,
     doc: DocId,
     score: Score,
@@ -72,13 +72,17 @@ impl ColumnScorer {
         while from < self.documents && from <= last {
             let block = from as usize / BLOCK;
             if block != self.block {
-                (self.block, self.bits, self.looks) = (self.matcher.next(block), None, 0);
+                let was_dense = self.looks >= 2 * SINGLE_MAX;
+                (self.block, self.bits, self.looks) = (self.matcher.next(block), None, if was_dense { SINGLE_MAX } else { 0 });
                 from = DocId::try_from(self.block.saturating_mul(BLOCK)).map_or(TERMINATED, |first| first.max(from));
             } else if let Some(bits) = &self.bits {
-                match bits[from as usize % BLOCK / 64] >> (from % 64) {
-                    0 => from = (from | 63) + 1,
-                    word => return from + word.trailing_zeros(),
+                let word = bits[from as usize % BLOCK / 64] >> (from % 64);
+                let next = if word == 0 { (from | 63) + 1 } else { from + word.trailing_zeros() };
+                self.looks += next.min(last) - from + 1;
+                if word != 0 {
+                    return next;
                 }
+                from = next;
             } else if self.looks < SINGLE_MAX {
                 self.looks += 1;
                 if self.matcher.matches(from) {

@@ -27,6 +27,8 @@ pub(super) struct SegmentDocument {
     segment: SegmentReader,
     doc: DocId,
     score: Score,
+    /// The documents of the current batch, with their scores.
+    pub(super) batch: Vec<(DocId, Score)>,
     fields: Vec<DocValues>,
     random: Vec<(Option<String>, RandomScores)>,
     /// Positioned at or after `postings_doc`.
@@ -49,6 +51,7 @@ impl SegmentDocument {
             segment: segment.clone(),
             doc: 0,
             score: 0.0,
+            batch: Vec::new(),
             fields: Vec::new(),
             random: Vec::new(),
             postings: HashMap::new(),
@@ -133,6 +136,7 @@ impl Document for SegmentDocument {
         self.fields.get_mut(field)?.value(self.doc, index)
     }
 
+    #[inline]
     fn number(&mut self, field: usize) -> Option<Number> {
         self.fields.get_mut(field)?.number(self.doc)
     }
@@ -147,6 +151,10 @@ impl Document for SegmentDocument {
 
     fn score(&mut self) -> f64 {
         self.score.into()
+    }
+
+    fn select(&mut self, place: usize) {
+        (self.doc, self.score) = self.batch[place];
     }
 
     fn source(&mut self) -> Result<Value> {

@@ -20,13 +20,13 @@ pub(crate) use derived::{Derived, without_values};
 pub(crate) use fields::FieldScripts;
 pub use fields::ScriptFields;
 pub(crate) use random::RandomScores;
-pub(crate) use score::{Evaluate, ScoreScript};
+pub(crate) use score::{Evaluate, EvaluateBatch, ScoreScript, one_by_one};
 
 use super::query::QueryContext;
 use document::SegmentDocument;
 use tandem_common::Result;
 use tandem_index::searcher::ShardSearcher;
-use tandem_script::{Compiled, Runner, Script, ScriptContext, Value};
+use tandem_script::{Compiled, Number, Runner, Script, ScriptContext, Value};
 use tantivy::{DocId, Score, SegmentReader};
 
 /// A compiled script for one shard.
@@ -63,6 +63,17 @@ impl SegmentScript {
 
     pub(crate) fn number(&mut self, doc: DocId, score: Score) -> Result<f64> {
         if self.document.hides(doc) { Ok(0.0) } else { self.runner.run_number(self.document.at(doc, score)) }
+    }
+
+    /// Yields [`Self::number`] of each document.
+    pub(crate) fn numbers(&mut self, batch: &[(DocId, Score)]) -> impl Iterator<Item = Result<f64>> {
+        batch.clone_into(&mut self.document.batch);
+        let has_hidden = batch.iter().any(|(doc, _)| self.document.hides(*doc));
+        let known = if has_hidden { vec![None; batch.len()] } else { self.runner.run_batch(&mut self.document, batch.len()) };
+        known
+            .into_iter()
+            .zip(batch)
+            .map(|(known, (doc, score))| known.and_then(Number::as_f64).map_or_else(|| self.number(*doc, *score), Ok))
     }
 
     pub(crate) fn test(&mut self, doc: DocId) -> Result<bool> {

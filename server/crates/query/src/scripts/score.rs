@@ -11,6 +11,13 @@ use tantivy::{DocId, Score, SegmentReader};
 /// Computes a number from a document of one segment and its score.
 pub(crate) type Evaluate = Box<dyn FnMut(DocId, Score) -> Result<f64> + Send>;
 
+/// As [`Evaluate`], for many documents in ascending order. It fills an empty list with their results, up to the first error.
+pub(crate) type EvaluateBatch = Box<dyn FnMut(&[(DocId, Score)], &mut Vec<f64>) -> Result<()>>;
+
+pub(crate) fn one_by_one(mut evaluate: Evaluate) -> EvaluateBatch {
+    Box::new(move |batch, results| batch.iter().try_for_each(|(doc, score)| evaluate(*doc, *score).map(|result| results.push(result))))
+}
+
 #[derive(Debug)]
 pub(crate) struct ScoreScript {
     pub(crate) script: Script,
@@ -45,6 +52,12 @@ impl ScoreScript {
                 Ok(Box::new(move |doc, score| script.number(doc, score)))
             }
         }
+    }
+
+    pub(crate) fn batch_evaluator(&self, segment: &SegmentReader) -> Result<EvaluateBatch> {
+        let Language::Compiled(script) = &self.language else { return self.evaluator(segment).map(one_by_one) };
+        let mut script = script.open(segment);
+        Ok(Box::new(move |batch, results| script.numbers(batch).try_for_each(|result| result.map(|result| results.push(result)))))
     }
 
     /// Returns the description that the script sets through its variable `explanation`, if it does.

@@ -3,7 +3,9 @@
 use super::fast_paths::{Random, search, with};
 use super::searches::{index_document, open};
 use crate::filter::{Filter, Order, SegmentContext};
+use crate::{SearchSource, query_phase, reduce};
 use serde_json::{Value, json};
+use tandem_common::Settings;
 use tandem_index::columns::BLOCK;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::{Mapping, MappingRules};
@@ -88,4 +90,53 @@ fn the_list_of_points_finds_what_a_plain_scan_finds() {
         }
     }
     assert!(shard.views()[0].derived.bytes() > 30_000, "the list is cached");
+}
+
+#[test]
+fn the_nearest_of_all_documents_are_those_of_a_plain_scan() {
+    let random = &mut Random(3);
+    let mut point = || [random.below(361) as f64 - 180.0, random.below(181) as f64 - 90.0];
+    let mapping = json!({"properties": {"always": {"type": "geo_point"}, "mostly": {"type": "geo_point"}}});
+    let shard = open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
+        for number in 0..3_000_usize {
+            index_document(schema, writer, number, &json!({"always": point(), "mostly": (number % 4 > 0).then(&mut point)}));
+        }
+        writer.commit().unwrap();
+    });
+    let hits = |body: &Value| search(&shard, body).top_docs.iter().map(|top| top.seq_no).collect::<Vec<_>>();
+    for round in 0..48 {
+        let center = [[0.0, 90.0], [180.0, -90.0]].get(round / 4).copied().unwrap_or_else(&mut point);
+        let (field, unit, kind) = (["always", "mostly"][round % 2], ["m", "km", "mm"][round % 3], ["arc", "plane"][round / 2 % 2]);
+        let body = json!({"size": 1 + round, "sort": [{"_geo_distance": {field: center, "unit": unit, "distance_type": kind}}]});
+        assert_eq!(hits(&body), hits(&with(&body, json!({"terminate_after": 1_000_000}))), "{body}");
+    }
+}
+
+#[test]
+fn a_script_gives_the_same_scores_and_errors_in_batches_as_for_single_documents() {
+    let shard = shard(&mut Random(4));
+    let outcome = |body: &Value| {
+        let source = SearchSource::parse(body).unwrap();
+        let found = reduce(vec![query_phase(&shard, &source, 0, &Settings::new()).map_err(|error| error.to_string())?], &source);
+        Ok::<_, String>((found.total, found.top_docs.iter().map(|top| (top.seq_no, top.score)).collect::<Vec<_>>()))
+    };
+    let scripts = [
+        ("_score * Math.log(2 + doc['time'].value % 977)", true),
+        ("Math.pow(doc['time'].value % 50, params.power) + (double) (doc['time'].value / 7)", true),
+        ("(doc['tags'].size() > 1 ? 3 : 0.5) * saturation(doc['time'].value, 40) + params.power", true),
+        ("double half = doc['time'].value / 2; return half % 31", true),
+        ("doc['rare'].value.length() * _score", true),
+        ("100000 / (doc['time'].value % 700)", false),
+        ("9000 - doc['time'].value", false),
+        ("doc['absent'].value + 1", false),
+    ];
+    for (source, succeeds) in scripts {
+        for (query, min_score) in [(json!({"range": {"time": {"gte": 300}}}), 2), (json!({"term": {"tags": "a"}}), 0)] {
+            let script = json!({"source": source, "params": {"power": 1.5}});
+            let body = json!({"query": {"script_score": {"query": query, "script": script, "min_score": min_score, "boost": 3}}});
+            let body = with(&body, json!({"size": 300, "track_total_hits": true}));
+            assert_eq!(outcome(&body).is_ok(), succeeds, "{body}");
+            assert_eq!(outcome(&body), outcome(&with(&body, json!({"terminate_after": 1_000_000}))), "{body}");
+        }
+    }
 }

@@ -7,6 +7,7 @@ use super::collect::Best;
 use crate::deadline::Deadline;
 use crate::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use crate::query::matching;
+use crate::query::scoring::{FormulaQuery, FormulaWeight};
 use crate::sort::keys::index_error;
 use crate::term_queries::{PhraseQuery, TermQuery};
 use crate::threads::Searching;
@@ -19,21 +20,22 @@ use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, DocSet, Score, SeekDangerResult, u64_to_i64};
 
 /// A query whose matches only tantivy can determine.
-struct Unknown {
-    weight: Box<dyn Weight>,
-    /// For a phrase, the conjunction of its terms: a superset of the matches.
-    words: Option<Filter>,
+enum Unknown {
+    Any(Box<dyn Weight>),
+    /// With the conjunction of its terms: a superset of the matches.
+    Phrase(Box<dyn Weight>, Filter),
+    Formula(FormulaWeight),
 }
 
 impl Unknown {
     fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Unknown> {
+        if let Some(formula) = query.downcast_ref::<FormulaQuery>() {
+            return formula.scoring_weight().map(Unknown::Formula).map_err(index_error);
+        }
         let weight = query.weight(EnableScoring::enabled_from_searcher(&shard.searcher)).map_err(index_error)?;
-        let phrase = matching(query).downcast_ref::<PhraseQuery>();
-        let words = phrase.map(|phrase| {
-            let word = |term| (Occur::Must, Box::new(TermQuery::new(term, IndexRecordOption::Basic)) as Box<dyn IndexQuery>);
-            Filter::of(shard, &BooleanQuery::new(phrase.phrase_terms().into_iter().map(word).collect()))
-        });
-        Ok(Unknown { weight, words: words.transpose()? })
+        let Some(phrase) = matching(query).downcast_ref::<PhraseQuery>() else { return Ok(Unknown::Any(weight)) };
+        let word = |term| (Occur::Must, Box::new(TermQuery::new(term, IndexRecordOption::Basic)) as Box<dyn IndexQuery>);
+        Ok(Unknown::Phrase(weight, Filter::of(shard, &BooleanQuery::new(phrase.phrase_terms().into_iter().map(word).collect()))?))
     }
 }
 
@@ -45,6 +47,7 @@ pub(crate) struct Scored {
 }
 
 impl Scored {
+    #[inline]
     fn add(&mut self, leaf: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
         self.total += 1;
         self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
@@ -87,9 +90,13 @@ pub(crate) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
 fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, deadline: &Deadline) -> Result<Scored> {
     let mut found = Scored { total: 0, max_score: None, best: Best::new(limit) };
     for (leaf, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
-        deadline.attempt(|| match &query.words {
-            Some(words) => score_among(&mut found, (*leaf, docs), &*query.weight, words, deadline),
-            None => score_each(&mut found, (*leaf, docs), &*query.weight, deadline),
+        deadline.attempt(|| match query {
+            Unknown::Any(weight) => score_each(&mut found, (*leaf, docs), &**weight, deadline),
+            Unknown::Phrase(weight, words) => score_among(&mut found, (*leaf, docs), &**weight, words, deadline),
+            Unknown::Formula(weight) => {
+                let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
+                weight.score_each(leaf.segment, docs, deadline, |doc, score| found.add(*leaf, seq_nos.as_deref(), doc, score))
+            }
         })?;
         if deadline.was_over() {
             break;

@@ -53,7 +53,9 @@ impl Number {
         self.bits != 0
     }
 
-    pub(crate) fn as_f64(self) -> Option<f64> {
+    /// Returns `None` for a boolean.
+    #[inline]
+    pub fn as_f64(self) -> Option<f64> {
         match self.kind {
             Primitive::Double => Some(f64::from_bits(self.bits as u64)),
             Primitive::Boolean => None,
@@ -78,7 +80,7 @@ impl Number {
     }
 
     #[inline(always)]
-    fn combine(self, operator: Operator, other: Number) -> Option<Number> {
+    pub(super) fn combine(self, operator: Operator, other: Number) -> Option<Number> {
         match operator.result(self.kind, other.kind)? {
             Primitive::Double => Number::double(operator.on_doubles(self.as_f64()?, other.as_f64()?)),
             Primitive::Int => Number::int(operator.on_ints(self.bits as i32, other.bits as i32)?),
@@ -253,7 +255,7 @@ impl Machine<'_> {
     }
 
     #[inline]
-    fn number(&mut self, expression: &Expression) -> Option<Number> {
+    pub(super) fn number(&mut self, expression: &Expression) -> Option<Number> {
         expression.compute?(self, expression)
     }
 

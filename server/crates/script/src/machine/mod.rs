@@ -1,6 +1,7 @@
 //! The interpreter.
 
 mod access;
+pub(crate) mod batch;
 mod calls;
 mod fields;
 pub(crate) mod formula;

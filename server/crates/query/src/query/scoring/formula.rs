@@ -1,10 +1,11 @@
 //! A query that applies a formula to each match of another query.
 
 use super::guard::{nesting_level, plain, restricted, with_guards};
+use crate::deadline::Deadline;
 use crate::explain::{Explain, Explainer, Explanation, java_float};
 use crate::failure::Failure;
 use crate::query::{Built, QueryContext};
-use crate::scripts::Evaluate;
+use crate::scripts::{Evaluate, EvaluateBatch, one_by_one};
 use std::fmt::Debug;
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,6 +14,9 @@ use tandem_index::searcher::ShardSearcher;
 use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{EmptyScorer, EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
+
+/// The most documents that a formula gets at once.
+const BATCH_DOCUMENTS: usize = 256;
 
 /// The result of a formula is at most `slope` times the score of the inner query, plus `offset`. Neither is negative.
 #[derive(Clone, Copy)]
@@ -36,6 +40,11 @@ pub(crate) trait Formula: Debug + Send + Sync {
 
     /// Prepares for the documents of a segment, in ascending order. `filters` are the matches of [`FormulaQuery::filters`].
     fn open(&self, segment: &SegmentReader, filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate>;
+
+    /// As [`Self::open`], for a caller that needs the score of every match.
+    fn open_batches(&self, segment: &SegmentReader, filters: Vec<Box<dyn Scorer>>) -> Result<EvaluateBatch> {
+        self.open(segment, filters).map(one_by_one)
+    }
 
     /// Returns `None` if its results cannot be bounded, whatever the segment.
     fn bounds(&self, _segment: &SegmentReader) -> Result<Option<FormulaBounds>> {
@@ -107,9 +116,24 @@ impl FormulaQuery {
 
     /// Opens the formula in a segment. `filters` are its [`FormulaQuery::filter_weights`].
     pub(crate) fn evaluator(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Evaluate> {
+        self.formula.open(segment, self.filter_scorers(segment, filters)?)
+    }
+
+    fn filter_scorers(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Vec<Box<dyn Scorer>>> {
         self.failure.check()?;
-        let filters = filters.iter().map(|filter| filter.scorer(segment, 1.0)).collect::<tantivy::Result<_>>();
-        self.formula.open(segment, filters.map_err(crate::index_error)?)
+        filters.iter().map(|filter| filter.scorer(segment, 1.0).map_err(crate::index_error)).collect()
+    }
+
+    /// Returns the weight that computes scores.
+    pub(crate) fn scoring_weight(&self) -> tantivy::Result<FormulaWeight> {
+        let unscored = EnableScoring::disabled_from_searcher(&self.shard.searcher);
+        let scored = EnableScoring::enabled_from_searcher(&self.shard.searcher);
+        let inner = restricted(with_guards(&*self.inner, self.guards.iter()), &self.guards);
+        Ok(FormulaWeight {
+            inner: inner.weight(if self.formula.needs_score() { scored } else { unscored })?,
+            filters: self.filter_weights()?,
+            query: self.clone(),
+        })
     }
 
     /// See [`Formula::bounds`].
@@ -138,17 +162,10 @@ impl FormulaQuery {
 impl IndexQuery for FormulaQuery {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         budget::spend(64);
-        let inner = with_guards(&*self.inner, self.guards.iter());
         if !scoring.is_scoring_enabled() && self.min_score.is_none() {
-            return inner.weight(scoring);
+            return with_guards(&*self.inner, self.guards.iter()).weight(scoring);
         }
-        let unscored = EnableScoring::disabled_from_searcher(&self.shard.searcher);
-        let scored = EnableScoring::enabled_from_searcher(&self.shard.searcher);
-        Ok(Box::new(FormulaWeight {
-            inner: restricted(inner, &self.guards).weight(if self.formula.needs_score() { scored } else { unscored })?,
-            filters: self.filter_weights()?,
-            query: self.clone(),
-        }))
+        Ok(Box::new(self.scoring_weight()?))
     }
 
     fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
@@ -184,10 +201,53 @@ impl Explain for FormulaQuery {
     }
 }
 
-struct FormulaWeight {
+pub(crate) struct FormulaWeight {
     query: FormulaQuery,
     inner: Box<dyn Weight>,
     filters: Vec<Box<dyn Weight>>,
+}
+
+impl FormulaWeight {
+    /// Passes each live match among `docs` to `collect` with its score. It is faster than a scorer, which must not read ahead.
+    pub(crate) fn score_each(
+        &self,
+        segment: &SegmentReader,
+        docs: &Range<DocId>,
+        deadline: &Deadline,
+        mut collect: impl FnMut(DocId, Score),
+    ) -> Result<()> {
+        let query = &self.query;
+        let (inner_boost, factor) = query.split_boost(1.0);
+        let mut evaluate = query.formula.open_batches(segment, query.filter_scorers(segment, &self.filters)?)?;
+        let mut inner = self.inner.scorer(segment, inner_boost).map_err(crate::index_error)?;
+        let needs_score = query.needs_score();
+
+        let mut batch = Vec::with_capacity(BATCH_DOCUMENTS);
+        let mut results = Vec::with_capacity(BATCH_DOCUMENTS);
+        // A timeout drops the current batch. The first ones are short, so that a slow script still yields hits.
+        let mut batch_length = 1;
+        let mut doc = if inner.doc() < docs.start { inner.seek(docs.start) } else { inner.doc() };
+        while doc < docs.end && !deadline.ends() {
+            while doc < docs.end && batch.len() < batch_length {
+                budget::spend(4);
+                if !segment.is_deleted(doc) {
+                    batch.push((doc, if needs_score { inner.score() } else { 0.0 }));
+                }
+                doc = inner.advance();
+            }
+            query.failure.check()?;
+            evaluate(&batch, &mut results)?;
+
+            for ((doc, _), result) in batch.drain(..).zip(results.drain(..)) {
+                let score = result as Score * factor;
+                if query.min_score.is_none_or(|minimum| score >= minimum) {
+                    collect(doc, score);
+                }
+            }
+            batch_length = (2 * batch_length).min(BATCH_DOCUMENTS);
+        }
+        Ok(())
+    }
 }
 
 impl Weight for FormulaWeight {

@@ -26,7 +26,7 @@ pub(super) mod script_score;
 
 pub(crate) use feature::{FeatureQuery, MaxScores};
 pub(super) use formula::Formula;
-pub(crate) use formula::{FormulaBounds, FormulaQuery, LinearBound};
+pub(crate) use formula::{FormulaBounds, FormulaQuery, FormulaWeight, LinearBound};
 pub(super) use guard::guard_formulas;
 pub(crate) use guard::has_formula;
 pub(crate) use numeric::Numeric;

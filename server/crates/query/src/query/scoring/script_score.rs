@@ -6,14 +6,14 @@ use crate::explain::{Explainer, Explanation, describe, java_float};
 use crate::query::{
     Built, Common, Query, QueryBuilder, QueryContext, failed_at, failed_clause, failed_field, number, parsing_at, unknown_field, wrong_kind,
 };
-use crate::scripts::{Evaluate, ScoreScript};
+use crate::scripts::{Evaluate, EvaluateBatch, ScoreScript};
 use std::sync::Arc;
 use tandem_common::json::{Node, java_double};
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 use tandem_script::Script;
 use tantivy::query::Scorer;
-use tantivy::{Score, SegmentReader};
+use tantivy::{DocId, Score, SegmentReader};
 
 const NAME: &str = "script_score";
 
@@ -63,6 +63,18 @@ struct Scripted {
     label: String,
 }
 
+#[inline]
+fn valid_score(doc: DocId, result: f64) -> Result<f64> {
+    match result as Score {
+        // An infinite score could not be sent as JSON.
+        score if score >= 0.0 => Ok(score.min(Score::MAX).into()),
+        score => Err(Error::illegal_argument(format!(
+            "script_score script returned an invalid score [{}] for doc [{doc}]. Must be a non-negative score!",
+            java_float(score)
+        ))),
+    }
+}
+
 impl Formula for Scripted {
     fn needs_score(&self) -> bool {
         self.script.uses_score()
@@ -70,13 +82,18 @@ impl Formula for Scripted {
 
     fn open(&self, segment: &SegmentReader, _: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
         let mut evaluate = self.script.evaluator(segment)?;
-        Ok(Box::new(move |doc, score| match evaluate(doc, score)? as Score {
-            // An infinite score could not be sent as JSON.
-            score if score >= 0.0 => Ok(score.min(Score::MAX).into()),
-            score => Err(Error::illegal_argument(format!(
-                "script_score script returned an invalid score [{}] for doc [{doc}]. Must be a non-negative score!",
-                java_float(score)
-            ))),
+        Ok(Box::new(move |doc, score| valid_score(doc, evaluate(doc, score)?)))
+    }
+
+    fn open_batches(&self, segment: &SegmentReader, _: Vec<Box<dyn Scorer>>) -> Result<EvaluateBatch> {
+        let mut evaluate = self.script.batch_evaluator(segment)?;
+        Ok(Box::new(move |batch, results| {
+            // An invalid score before the document that has failed is the first error.
+            let outcome = evaluate(batch, results);
+            for (result, (doc, _)) in results.iter_mut().zip(batch) {
+                *result = valid_score(*doc, *result)?;
+            }
+            outcome
         }))
     }
 
