@@ -147,6 +147,10 @@ struct CodedRanges {
 
 impl CodedRanges {
     fn cover(addresses: &DistinctAddresses) -> Self {
+        if addresses.rows == 0 {
+            // tantivy looks up the code of the least address, which is 0 in an empty column.
+            return CodedRanges { starts: vec![0], first_codes: vec![1], last_code: 1 };
+        }
         let gap_bits = addresses.best_gap_bits();
         let mut ranges = CodedRanges { starts: Vec::new(), first_codes: Vec::new(), last_code: 0 };
         let mut before = None;
@@ -198,7 +202,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
     use tandem_common::hash::mix64;
-    use tantivy::columnar::column_values::{open_u128_mapped, serialize_column_values_u128};
+    use tantivy::columnar::column_values::{open_u128_as_compact_u64, open_u128_mapped, serialize_column_values_u128};
     use tantivy::directory::OwnedBytes;
 
     /// Checks that tantivy reads the addresses back. Returns the size of the column, and the size when tantivy writes it.
@@ -241,6 +245,8 @@ mod tests {
         for addresses in [&[][..], &[0], &[u128::MAX], &[0, u128::MAX], &[FIRST_IPV4 - 1, FIRST_IPV4, last_ipv4, last_ipv4 + 1], &evenly] {
             let mut bytes = Vec::new();
             write(|| addresses.iter().copied(), &mut bytes).unwrap();
+            let codes = open_u128_as_compact_u64(OwnedBytes::new(bytes.clone())).unwrap();
+            assert!(codes.min_value() <= codes.max_value());
             assert!(open_u128_mapped::<u128>(OwnedBytes::new(bytes)).unwrap().iter().eq(addresses.iter().copied()));
         }
     }
