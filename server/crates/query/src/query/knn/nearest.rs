@@ -62,11 +62,17 @@ impl Candidates<'_> {
         self.filtered.as_ref().map_or_else(|| !self.leaf.segment.is_deleted(doc), |blocks| has(blocks, doc))
     }
 
-    /// Yields the ordinals that it [accepts](Self::accepts), at a cost that grows with the matches of the filter.
+    /// Returns the number of documents that match the filter, with a vector or without.
+    fn matches(&self) -> Option<usize> {
+        self.filtered.as_ref().map(|blocks| blocks.as_flattened().iter().map(|word| word.count_ones() as usize).sum())
+    }
+
+    /// Yields the ordinals that it [accepts](Self::accepts). It goes through the vectors or the matches, whichever are fewer.
     fn accepted(&self) -> Box<dyn Iterator<Item = u32> + '_> {
-        match &self.filtered {
+        let count = self.vectors.docs().len();
+        match self.filtered.as_ref().filter(|_| self.matches() < Some(count)) {
             Some(blocks) => Box::new(set_bits(blocks.as_flattened()).filter_map(|doc| self.vectors.ordinal_of(doc as DocId))),
-            None => Box::new((0..self.vectors.docs().len() as u32).filter(|ordinal| self.accepts(*ordinal))),
+            None => Box::new((0..count as u32).filter(|ordinal| self.accepts(*ordinal))),
         }
     }
 
@@ -143,8 +149,8 @@ impl<'n> Nearest<'n> {
     fn approximate(&self, segment: &Candidates<'_>, is_competitive: &dyn Fn(f32) -> bool) -> Option<Vec<Neighbor>> {
         let (count, mut ef) = (segment.vectors.docs().len(), self.ef);
         let mut accepted = count;
-        if let Some(blocks) = &segment.filtered {
-            accepted = count.min(blocks.as_flattened().iter().map(|word| word.count_ones() as usize).sum());
+        if let Some(matches) = segment.matches() {
+            accepted = count.min(matches);
             // A graph search visits `count / accepted` times as many vectors as without the filter.
             let break_even = ef.saturating_mul(VISITS_PER_CANDIDATE * count).isqrt();
             if accepted <= usize::try_from(KNN_FILTERED_EXACT_THRESHOLD.get(self.context.settings)).unwrap_or(break_even) {
