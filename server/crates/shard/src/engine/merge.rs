@@ -35,7 +35,7 @@ const TOP_LEVEL_DOCS: RangeInclusive<u32> = MERGED_DOCS_MAX / 2 / SEGMENTS_PER_L
 /// The top level is merged only once it has this many segments. Its merges cost as much as those of any level, and save few segments.
 const SEGMENTS_IN_TOP_LEVEL: usize = 32;
 
-/// A level is merged earlier when a segment in it has more than this share of deleted documents.
+/// A segment is rewritten, in the lowest level together with the others, when it has more than this share of deleted documents.
 const DELETED_RATIO_MAX: f32 = 0.3;
 
 /// A merge must grow its largest segment by this factor, as in Lucene. Otherwise the lowest level would rewrite thousands of documents
@@ -90,7 +90,7 @@ impl MergePolicy {
             merges.drain(..smallest);
         }
 
-        // A segment that is too large to be merged with others is rewritten alone.
+        // A segment with many deletes that is in none of these merges is rewritten alone.
         let is_chosen = |segment: &SegmentMeta| merges.iter().any(|merge| merge.contains(&segment.id()));
         let alone = segments.iter().filter(|segment| has_many_deletes(segment) && !is_chosen(segment));
         let alone: Vec<Vec<SegmentId>> = alone.map(|segment| vec![segment.id()]).collect();
@@ -122,11 +122,10 @@ fn without_sparse_top_level(segments: &[SegmentMeta]) -> Vec<SegmentMeta> {
     segments.iter().filter(|segment| is_full || !is_in_top_level(segment)).cloned().collect()
 }
 
-/// Empties a merge above the lowest level, unless that level is full or has many deletes.
+/// Empties a merge above the lowest level, unless that level is full.
 fn postpone_higher_level(candidate: &mut MergeCandidate, segments: &[SegmentMeta]) {
-    let chosen = || segments.iter().filter(|segment| candidate.0.contains(&segment.id()));
-    let is_higher = chosen().any(|segment| segment.num_docs() > LOWEST_LEVEL_DOCS_MAX);
-    if is_higher && candidate.0.len() < SEGMENTS_PER_HIGHER_LEVEL && !chosen().any(has_many_deletes) {
+    let is_higher = segments.iter().any(|segment| candidate.0.contains(&segment.id()) && segment.num_docs() > LOWEST_LEVEL_DOCS_MAX);
+    if is_higher && candidate.0.len() < SEGMENTS_PER_HIGHER_LEVEL {
         candidate.0.clear();
     }
 }
@@ -239,6 +238,14 @@ mod tests {
         let segments: Vec<SegmentMeta> = sizes.map(|documents| index.new_segment_meta(SegmentId::generate_random(), documents)).collect();
         assert_eq!(policy.due(&segments).iter().map(Vec::len).collect::<Vec<_>>(), [21, 14]);
         assert!(policy.due(&segments[..SEGMENTS_PER_HIGHER_LEVEL - 1]).is_empty());
+    }
+
+    #[test]
+    fn the_deletes_of_one_segment_do_not_rewrite_a_higher_level() {
+        let (index, mut policy) = policy();
+        let mut segments = Vec::from([300_000; 10].map(|documents| index.new_segment_meta(SegmentId::generate_random(), documents)));
+        segments.push(index.new_segment_meta(SegmentId::generate_random(), 100_000).with_delete_meta(31_000, 1));
+        assert_eq!(policy.due(&segments), [[segments[10].id()]]);
     }
 
     #[test]
