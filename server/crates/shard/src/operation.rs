@@ -199,23 +199,25 @@ impl LoggedOperation {
     }
 }
 
-/// Moves the sources of a batch into one buffer of their own, and shares the operations.
+/// Moves the sources of a batch into one buffer of their own.
 ///
 /// A source arrives as a slice of a request or of a connection's buffer. Until the next refresh it would keep all of that in memory, while
 /// the backlog counts only the slice.
-pub(crate) fn detach(operations: Vec<LoggedOperation>) -> Vec<Arc<LoggedOperation>> {
-    let sources = operations.iter().filter_map(|operation| match &operation.kind {
-        LoggedKind::Index { source } => Some(source.as_ref()),
+pub(crate) fn detach_sources<'s>(sources: impl Iterator<Item = &'s mut Bytes>) {
+    let sources: Vec<&mut Bytes> = sources.collect();
+    let mut rest = Bytes::from(sources.iter().map(|source| &source[..]).collect::<Vec<&[u8]>>().concat());
+    for source in sources {
+        *source = rest.split_to(source.len());
+    }
+}
+
+/// [Detaches](detach_sources) the sources of a batch, and shares its operations.
+pub(crate) fn detach(mut operations: Vec<LoggedOperation>) -> Vec<Arc<LoggedOperation>> {
+    detach_sources(operations.iter_mut().filter_map(|operation| match &mut operation.kind {
+        LoggedKind::Index { source } => Some(source),
         LoggedKind::Delete => None,
-    });
-    let mut rest = Bytes::from(sources.collect::<Vec<&[u8]>>().concat());
-    let detached = operations.into_iter().map(|mut operation| {
-        if let LoggedKind::Index { source } = &mut operation.kind {
-            *source = rest.split_to(source.len());
-        }
-        Arc::new(operation)
-    });
-    detached.collect()
+    }));
+    operations.into_iter().map(Arc::new).collect()
 }
 
 /// The size of an operation besides its id, routing and source: the struct, its version map entry and its record header.

@@ -6,7 +6,7 @@
 use super::operation_ids::{OperationIds, Sequenced};
 use crate::engine::{Version, VersionMap};
 use crate::operation::{
-    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach,
+    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach, detach_sources,
 };
 use crate::refresh::backlog::{Backlog, IndexBuffer};
 use crate::stats::Progress;
@@ -369,6 +369,7 @@ impl Inner {
         let now = clock::now();
         let mut bytes = 0;
         let mut unmet_version: Option<i64> = None;
+        let offered = operations.len();
         for operation in operations.drain(..) {
             if unmet_version.is_some() {
                 break;
@@ -440,7 +441,8 @@ impl Inner {
         if bytes > 0 {
             let last = sequencer.last;
             sequencer.backlog.add_parsed(last, bytes);
-            self.log.append(detach(logged));
+            // The sources of refused operations must not stay in the buffer of the others.
+            self.log.append(if logged.len() == offered { logged.into_iter().map(Arc::new).collect() } else { detach(logged) });
             drop(sequencer);
             self.work.news.notify_waiters();
         }
@@ -518,7 +520,14 @@ impl IndexShard {
         }
         let started = clock::now();
         inner.slow_down(&operations, deadline).await;
+
+        // The copy is made here, because only one batch at a time can be sequenced.
         let mut operations = operations;
+        detach_sources(operations.iter_mut().filter_map(|parsed| match &mut parsed.operation.kind {
+            WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => Some(source),
+            WriteKind::Delete => None,
+        }));
+
         let mut attempt = 0;
         let batch = loop {
             attempt += 1;
