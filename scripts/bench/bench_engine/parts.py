@@ -103,6 +103,8 @@ def busy_merge(shard: Shard, logs: Logs, documents: int) -> Figures:
         writes_before, searches_before = len(writes), len(searches)
         with shard.measured() as cost:
             shard.force_merge()
+    if len(writes) == writes_before or len(searches) == searches_before:
+        raise Failure("the force merge has ended before the next write or search: load more documents")
     return {
         "busy: s of the force merge": cost.wall,
         "busy: most segments": cost.segments_max,
