@@ -52,8 +52,7 @@ crate::requests! {
             Ok(()) | Err(Error::Timeout { .. }) => {}
             Err(error) => return Err(error),
         }
-        copy.force_merge(segments).await?;
-        copy.flush().await
+        copy.force_merge_and_flush(segments).await
     }
     /// The statistics of the copies of these indices.
     GetCopyStats(uuids: Vec<IndexUuid>) -> Vec<CopyStats>, "Figures" => "Figures" { Ok(local_copy_stats(services, &uuids)) }

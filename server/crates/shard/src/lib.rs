@@ -37,6 +37,7 @@ mod translog;
 mod write;
 
 pub use branch::BranchPoint;
+pub use engine::ONLY_DELETES;
 pub use events::ShardEvents;
 pub use operation::{Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult};
 pub use refresh::backlog::IndexBuffer;

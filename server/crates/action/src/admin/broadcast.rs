@@ -28,7 +28,7 @@ pub enum BroadcastAction {
     Flush,
     /// Merge segments.
     ForceMerge {
-        /// The maximum number of segments to leave; `None` means 1.
+        /// The maximum number of segments to leave, or [`tandem_shard::ONLY_DELETES`]. `None` means 1.
         max_segments: Option<usize>,
         /// Whether to skip the replicas.
         only_primaries: bool,
@@ -186,7 +186,7 @@ async fn send_to_copy(
             BroadcastAction::Flush => ask(services, context, &node, Flush(uuid, number), limit).await,
             BroadcastAction::ForceMerge { max_segments, .. } => {
                 let patient = Context { deadline: clock::now() + FORCE_MERGE_LIMIT, ..context.clone() };
-                ask(services, &patient, &node, ForceMerge(uuid, number, max_segments.unwrap_or(1).max(1)), FORCE_MERGE_LIMIT).await
+                ask(services, &patient, &node, ForceMerge(uuid, number, max_segments.unwrap_or(1)), FORCE_MERGE_LIMIT).await
             }
         }
     };

@@ -193,11 +193,10 @@ async fn flush_indices(app: App, call: Call) -> Result<Response> {
 }
 
 async fn force_merge(app: App, call: Call) -> Result<Response> {
-    // A merge to fewer segments expunges deletes as well.
     let only_deletes = call.params.bool("only_expunge_deletes", false)?;
     let only_primaries = call.params.bool("primary_only", false)?;
     let max_segments = call.params.int("max_num_segments")?.and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
-    let max_segments = max_segments.filter(|_| !only_deletes);
+    let max_segments = if only_deletes { Some(tandem_shard::ONLY_DELETES) } else { max_segments };
     let order_to_merge = BroadcastAction::ForceMerge { max_segments, only_primaries };
     let flush = call.params.bool("flush", true)?;
     let asked = call.params.int("max_num_segments")?.unwrap_or(-1);

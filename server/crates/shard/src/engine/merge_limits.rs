@@ -96,7 +96,7 @@ impl MergeLimits {
             note.rests_until = Some(clock::now() + ROOM_WAIT);
         }
         if !is_repeat {
-            log::warn!(shard = %self.shard, %error, "a merge waits for room on the disk");
+            log::warn!(shard = %self.shard, %error, "the disk has no room for a merge");
         }
     }
 

@@ -129,10 +129,12 @@ impl MergeThreads {
 
         let mut reservations = self.reservations.lock();
         reservations.retain(|other| other.strong_count() > 0);
-        let free = available.saturating_sub(reservations.iter().filter_map(Weak::upgrade).map(|other| other.unwritten_bytes()).sum());
-        if room.bytes > free {
-            let [needed, free] = [room.bytes, free].map(units::format_bytes);
-            return Err(Error::DiskFull { reason: format!("the merge needs [{needed}] of free disk space, and there are [{free}]") });
+        let reserved: u64 = reservations.iter().filter_map(Weak::upgrade).map(|other| other.unwritten_bytes()).sum();
+        if room.bytes > available.saturating_sub(reserved) {
+            let [needed, free, taken] = [room.bytes, available, reserved].map(units::format_bytes);
+            let others = if reserved > 0 { format!(", of which running merges need [{taken}]") } else { String::new() };
+            let reason = format!("the merge needs [{needed}] of free disk space, and there are [{free}]{others}");
+            return Err(Error::DiskFull { reason });
         }
         reservations.push(Arc::downgrade(&room));
         Ok(room)

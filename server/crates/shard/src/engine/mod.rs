@@ -29,6 +29,7 @@ mod writers;
 
 pub(crate) use apply::Record;
 pub(crate) use commit::CommitPayload;
+pub use force_merge::ONLY_DELETES;
 pub(crate) use merging::MergeFailure;
 pub(crate) use version_map::{Version, VersionMap};
 pub(crate) use writers::{Helpers, Writers};

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
 use tandem_common::{Error, Result, SeqNo, ShardId, blocking, units};
 use tokio::sync::futures::Notified;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, RwLock, Semaphore};
 
 /// The backlog limit of one shard, regardless of the node's limit. Each indexing thread makes a segment of its part of the backlog, so the
 /// limit grows beyond this many processors.
@@ -57,6 +57,8 @@ struct Shared {
     changed: Notify,
     deferred_refresh: tokio::sync::Mutex<()>,
     id_filter_turns: Semaphore,
+    /// Force merges share it, except one that has found no room beside the others.
+    force_merges: RwLock<()>,
     writers: Writers,
     events: ShardEvents,
 }
@@ -79,6 +81,7 @@ impl IndexBuffer {
                 changed: Notify::new(),
                 deferred_refresh: tokio::sync::Mutex::default(),
                 id_filter_turns: Semaphore::new(blocking::processors().div_ceil(PROCESSORS_PER_ID_FILTER)),
+                force_merges: RwLock::default(),
                 writers: Writers::new(bytes_max),
                 events: ShardEvents::default(),
             }),
@@ -114,6 +117,10 @@ impl IndexBuffer {
 
     pub(crate) fn id_filter_turns(&self) -> &Semaphore {
         &self.shared.id_filter_turns
+    }
+
+    pub(crate) fn force_merges(&self) -> &RwLock<()> {
+        &self.shared.force_merges
     }
 
     fn used(&self) -> usize {

@@ -8,7 +8,31 @@ use tandem_common::{Error, Result};
 use tokio::sync::oneshot;
 
 impl IndexShard {
-    /// Merges the present segments down to `max_segments`, or as far as their columns allow, and refreshes.
+    /// Runs [`Self::force_merge`], and flushes, which frees the space of the old segments. Without room, it tries once more when the other
+    /// force merges of the node have got that far, so a disk needs room for only one shard.
+    ///
+    /// # Errors
+    /// As [`Self::force_merge`] and [`Self::flush`].
+    #[tandem_common::boxed]
+    pub async fn force_merge_and_flush(&self, max_segments: usize) -> Result<()> {
+        let attempt = || async {
+            let merged = self.force_merge(max_segments).await;
+            // Some of its merges may have had room.
+            if matches!(merged, Ok(()) | Err(Error::DiskFull { .. })) { merged.and(self.flush().await) } else { merged }
+        };
+
+        let beside_others = self.inner.buffer.force_merges().read().await;
+        let outcome = attempt().await;
+        drop(beside_others);
+        if !matches!(outcome, Err(Error::DiskFull { .. })) {
+            return outcome;
+        }
+        let _alone = self.inner.buffer.force_merges().write().await;
+        attempt().await
+    }
+
+    /// Merges the present segments down to `max_segments`, or as far as their columns allow, and refreshes. See also
+    /// [`crate::ONLY_DELETES`].
     ///
     /// # Errors
     /// The error of a failed shard. [`Error::DiskFull`] if the disk cannot hold the result. The merge fails, which fails the shard only if

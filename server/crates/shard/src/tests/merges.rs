@@ -68,6 +68,41 @@ async fn a_force_merge_without_room_fails_before_it_writes_and_blocks_nothing() 
 }
 
 #[tokio::test]
+async fn a_force_merge_without_room_tries_again_when_the_others_of_its_node_have_ended() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    add_segments(&shard, 2, "{}").await;
+    shard.flush().await.unwrap();
+    let turns = shard.inner.buffer.force_merges();
+    let other = turns.read().await;
+    DiskCondition::Full.apply_to(&shard.inner.path);
+    let end_other = async {
+        let is_awaited = || async { turns.try_read().is_err() };
+        assert!(tandem_common::poll_until(Duration::from_millis(5), Duration::from_secs(20), is_awaited, |is_awaited| *is_awaited).await);
+        DiskCondition::Healthy.apply_to(&shard.inner.path);
+        drop(other);
+    };
+    tokio::join!(shard.force_merge_and_flush(1), end_other).0.unwrap();
+    assert_eq!(shard.stats().segments, 1);
+}
+
+#[tokio::test]
+async fn expunging_deletes_rewrites_only_the_segments_that_have_some() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.primary().await;
+    for segment in ["a", "b", "c"] {
+        shard.all((0..10).map(|number| index(&format!("{segment}{number}"), "text")).collect()).await;
+        shard.refresh().await.unwrap();
+    }
+    shard.all(vec![delete("b1")]).await;
+    let ids = || Vec::from_iter(shard.searcher().searcher.segment_readers().iter().map(|segment| segment.segment_id()));
+    let before = ids();
+    shard.force_merge(ONLY_DELETES).await.unwrap();
+    let documents: Vec<u32> = shard.searcher().searcher.segment_readers().iter().map(|segment| segment.max_doc()).collect();
+    assert_eq!((documents, ids().iter().filter(|id| before.contains(id)).count()), (vec![10, 10, 9], 2));
+}
+
+#[tokio::test]
 async fn a_write_waits_while_merges_are_behind() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.primary().await;
