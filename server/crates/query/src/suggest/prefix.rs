@@ -183,7 +183,7 @@ mod tests {
     fn a_fuzzy_prefix_finds_the_entries_that_a_check_of_each_finds() {
         let mut random = Random(1);
         let long = "ab".repeat(40);
-        let mut entry = |number: usize| format!("{}{}\0weight", if number % 50 == 0 { &long } else { "" }, word(&mut random, 7));
+        let mut entry = |number: usize| format!("{}{}\0weight", if number.is_multiple_of(50) { &long } else { "" }, word(&mut random, 7));
         let entries: BTreeSet<String> = (0..1_500).map(&mut entry).collect();
         let mut builder = TermDictionaryBuilder::create(Vec::new()).unwrap();
         entries.iter().for_each(|entry| builder.insert(entry, &TermInfo::default()).unwrap());
