@@ -77,10 +77,7 @@ def idle_merge(shard: Shard) -> Figures:
     before = shard.statistics()
     with shard.measured() as cost:
         shard.force_merge()
-    return {
-        "merge: CPU s for a GB": cost.cpu / before["store"]["size_in_bytes"] * GB,
-        "merge: CPU s for a million documents": cost.cpu / before["docs"]["count"] * 1e6,
-    }
+    return {"merge: CPU s for a million documents": cost.cpu / before["docs"]["count"] * 1e6}
 
 
 def busy_merge(shard: Shard, logs: Logs, documents: int) -> Figures:
