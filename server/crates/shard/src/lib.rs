@@ -55,7 +55,7 @@ pub use store::open::{has_store, stored_segments};
 use tandem_index::searcher::{self, ShardSearcher};
 
 use arc_swap::ArcSwap;
-use engine::Engine;
+use engine::{Engine, QUIET_SEGMENTS_MIN};
 use parking_lot::Mutex;
 use seqno::{ReplicationTracker, RetentionLeases};
 use settings::{RefreshInterval, ShardSettings};
@@ -381,7 +381,13 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn begin_search(&self) {
         let inner = &self.inner;
-        if inner.note_search() || inner.owes_mapping() {
+        let may_merge = !inner.is_searched(clock::now()) && inner.searcher.load().searcher.segment_readers().len() >= QUIET_SEGMENTS_MIN;
+        let awaits_refresh = inner.note_search();
+        // The indexing loop of a shard without writes has ended, and only it starts the merge of a quiet shard.
+        if may_merge {
+            inner.wake_index();
+        }
+        if awaits_refresh || inner.owes_mapping() {
             let shown = clock::timeout(FIRST_SEARCH_WAIT, inner.catch_up(inner.global())).await;
             if !matches!(shown, Some(Ok(()))) {
                 log::debug!(shard = %inner.shard, ?shown, "a search shows what was refreshed before");
@@ -484,6 +490,12 @@ impl Inner {
             self.work.index_wake.notify_one();
         }
         was_idle && settings.refresh_interval == RefreshInterval::Adaptive
+    }
+
+    /// Whether the shard is not search-idle.
+    fn is_searched(&self, now: Instant) -> bool {
+        let searched = self.work.times.lock().searched;
+        searched.is_some_and(|at| now.saturating_duration_since(at) < self.settings.load().search_idle_after)
     }
 
     /// Whether the searcher lacks a change of the mapping, which only a refresh brings. Where refreshes are turned off, it must not show

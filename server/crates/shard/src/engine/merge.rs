@@ -48,6 +48,15 @@ const TINY_DOCS: u32 = 500;
 /// A merge with tiny segments must grow its largest segment by this factor.
 const TINY_MERGE_GROWTH_MIN: u64 = 2;
 
+/// A shard that is searched and no longer written merges its smallest segments, up to this many live documents and bytes. That takes
+/// about a CPU second without vectors, and each search saves the fixed cost of a segment. A parallel load leaves a small index in many.
+const QUIET_DOCS_MAX: u64 = 250_000;
+const QUIET_BYTES_MAX: u64 = 256 << 20;
+
+/// That merge must have this many segments and double the largest, or a write now and then would rewrite the same documents each time.
+pub(crate) const QUIET_SEGMENTS_MIN: usize = 3;
+const QUIET_GROWTH_MIN: u64 = 2;
+
 /// Chooses the merges of one index: those of a log merge policy, within its [`MergeLimits`].
 pub(super) struct MergePolicy {
     inner: LogMergePolicy,
@@ -106,6 +115,31 @@ impl MergePolicy {
         settled.retain(|segment| simulation::is_active() || !(has_many_deletes(segment) && self.draining.observe(segment, now)));
         self.draining.expire(now);
         self.due(&settled)
+    }
+
+    /// Returns the merge that is worth its cost in a shard that gets no more writes, if there is one.
+    pub(super) fn due_when_quiet(&mut self, segments: &[SegmentMeta]) -> Option<Vec<SegmentId>> {
+        let mut smallest_first: Vec<&SegmentMeta> = segments.iter().filter(|segment| !self.limits.is_resting(segment)).collect();
+        smallest_first.sort_by_key(|segment| segment.num_docs());
+
+        let bytes_max = QUIET_BYTES_MAX.min(self.limits.bytes_max);
+        let mut documents = 0;
+        let mut bytes = 0;
+        let mut count = 0;
+        for (place, segment) in smallest_first.iter().enumerate() {
+            documents += u64::from(segment.num_docs());
+            bytes += self.limits.live_bytes(segment);
+            if documents > QUIET_DOCS_MAX || bytes > bytes_max {
+                break;
+            }
+            if documents >= u64::from(segment.num_docs()) * QUIET_GROWTH_MIN {
+                count = place + 1;
+            }
+        }
+
+        let mut chosen: Vec<SegmentId> = smallest_first[..count].iter().map(|segment| segment.id()).collect();
+        self.limits.fit_columns(&mut chosen, segments);
+        (chosen.len() >= QUIET_SEGMENTS_MIN).then_some(chosen)
     }
 }
 
@@ -203,6 +237,20 @@ mod tests {
         assert_eq!([(); 5].map(|()| fail()), [1, 1, 1, 0, 0]);
         segments.extend(std::iter::repeat_with(segment).take(SEGMENTS_PER_LEVEL));
         assert_eq!(policy.choose(&segments)[0].len(), SEGMENTS_PER_LEVEL);
+    }
+
+    #[test]
+    fn a_quiet_shard_merges_its_small_segments_if_that_doubles_the_largest() {
+        let (index, mut policy) = policy();
+        let mut merged = |sizes: &[u32]| {
+            let segments: Vec<_> = sizes.iter().map(|documents| index.new_segment_meta(SegmentId::generate_random(), *documents)).collect();
+            policy.due_when_quiet(&segments).map(|chosen| live_docs(&segments, &chosen))
+        };
+        assert_eq!(merged(&[60_000, 30_000, 30_000, 15_000, 10_000, 5_000]), Some(150_000));
+        assert_eq!(merged(&[150_000, 1, 1, 1]), Some(3));
+        assert_eq!(merged(&[100_000, 100_000, 100_000, 40_000]), Some(240_000));
+        assert_eq!(merged(&[150_000, 1, 1]), None);
+        assert_eq!(merged(&[150_000, 150_000, 150_000]), None);
     }
 
     #[test]

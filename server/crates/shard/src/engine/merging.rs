@@ -71,6 +71,17 @@ impl Segments {
     /// # Errors
     /// Only in a simulation, where each merge runs at once: the disk has made one fail.
     pub(super) fn start_merges(self: &Arc<Self>) -> Result<()> {
+        self.start_chosen(|state, idle| state.policy.choose(idle))
+    }
+
+    /// As [`Self::start_merges`], for the merge that a quiet shard makes once all others have ended.
+    pub(super) fn start_quiet_merge(self: &Arc<Self>) -> Result<()> {
+        self.start_chosen(
+            |state, idle| if state.merges.is_empty() { Vec::from_iter(state.policy.due_when_quiet(idle)) } else { Vec::new() },
+        )
+    }
+
+    fn start_chosen(self: &Arc<Self>, choose: impl FnOnce(&mut State, &[SegmentMeta]) -> Vec<Vec<SegmentId>>) -> Result<()> {
         let due: Vec<Arc<Merge>> = {
             let mut state = self.state.lock();
             if state.is_closed {
@@ -79,7 +90,7 @@ impl Segments {
             let State { policy, committed, .. } = &mut *state;
             policy.limits.prune(committed);
             let idle = state.idle_segments();
-            let chosen = state.policy.choose(&idle);
+            let chosen = choose(&mut state, &idle);
             let due = chosen.into_iter().map(|chosen| self.enlist(&mut state, &chosen, MergeClass::of_size)).collect();
             self.directory.merges().limit_writes(state.write_rate_max());
             due

@@ -30,6 +30,7 @@ mod writers;
 pub(crate) use apply::Record;
 pub(crate) use commit::CommitPayload;
 pub use force_merge::ONLY_DELETES;
+pub(crate) use merge::QUIET_SEGMENTS_MIN;
 pub(crate) use merging::MergeFailure;
 pub(crate) use version_map::{Version, VersionMap};
 pub(crate) use writers::{Helpers, Writers};
@@ -421,6 +422,11 @@ impl Engine {
     pub(crate) fn resume_merges(&self) -> Result<bool> {
         self.segments.start_merges()?;
         Ok(self.segments.has_merges_left())
+    }
+
+    /// Merges the small segments of a shard that is only searched, if that is worth its cost and no other merge is under way.
+    pub(crate) fn start_quiet_merge(&self) -> Result<()> {
+        self.segments.start_quiet_merge()
     }
 
     /// Whether a merge is under way, or has ended since the last refresh.

@@ -30,6 +30,9 @@ impl Inner {
         self.with_engine(|inner, engine| {
             let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
             let recheck = now + RECHECK_INTERVAL;
+            if inner.is_searched(now) {
+                engine.start_quiet_merge()?;
+            }
             // A merge that has ended just now still needs its flush.
             let merges = (engine.resume_merges()? || engine.has_merged()).then_some(recheck);
             inner.trim_log(SeqNo(inner.durable.load(Ordering::Acquire)))?;

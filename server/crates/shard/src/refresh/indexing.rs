@@ -272,7 +272,7 @@ impl Inner {
                 && self.log.bytes_above(durable).saturating_sub(held_bytes) > settings.flush_threshold_bytes,
             merging: self.work.merging.load(Ordering::Acquire) > 0,
             interval: settings.refresh_interval,
-            searched: times.searched.is_some_and(|at| clock::now().saturating_duration_since(at) < settings.search_idle_after),
+            searched: self.is_searched(clock::now()),
             refreshing: u32::try_from(self.buffer.shards()).unwrap_or(u32::MAX),
             times,
         }

@@ -24,6 +24,25 @@ async fn add_segments(shard: &IndexShard, count: usize, source: &str) {
 }
 
 #[tokio::test]
+async fn a_quiet_shard_merges_its_small_segments_only_if_it_is_searched() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    add_segments(&shard, 4, "{}").await;
+    for (is_searched, segments) in [(false, 4), (true, 1)] {
+        if is_searched {
+            shard.begin_search().await;
+        }
+        shard.inner.retire().await.unwrap();
+        let is_merging = || async { shard.inner.engine.lock().await.resume_merges().unwrap() };
+        assert!(
+            !tandem_common::poll_until(Duration::from_millis(10), Duration::from_secs(60), is_merging, |is_merging| !*is_merging).await
+        );
+        shard.refresh().await.unwrap();
+        assert_eq!((shard.stats().docs, shard.stats().segments), (4, segments));
+    }
+}
+
+#[tokio::test]
 async fn a_force_merge_that_fails_leaves_the_shard_working() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = unmergeable(&store).await;
