@@ -20,6 +20,8 @@ const SEARCH_IDLE_PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// Refreshing may take a tenth of the time, for all shards of a node together.
 const REFRESH_COST_FACTOR: u32 = 10;
+/// The small segments of a searched shard cost more later than when they are made: each is opened by searches, and merged several times.
+const SEARCHED_COST_FACTOR: u32 = 3 * REFRESH_COST_FACTOR;
 
 /// After this long without a write the index is flushed.
 const IDLE_AFTER: Duration = Duration::from_secs(30);
@@ -94,7 +96,8 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         RefreshInterval::Every(pause) => Some(times.refreshed + pause),
         RefreshInterval::Adaptive => {
             let pause = if searched { SEARCHED_PAUSE } else { SEARCH_IDLE_PAUSE };
-            let affordable = times.refresh_cost.saturating_mul(REFRESH_COST_FACTOR).saturating_mul(refreshing.max(1));
+            let factor = if searched { SEARCHED_COST_FACTOR } else { REFRESH_COST_FACTOR };
+            let affordable = times.refresh_cost.saturating_mul(factor).saturating_mul(refreshing.max(1));
             let is_lull = searched && times.searched.is_some_and(|at| at + SEARCH_LULL <= now);
             let at = times.refreshed + if is_lull { *pause.end() } else { affordable.clamp(*pause.start(), *pause.end()) };
             let idle_at = (times.written + SEARCH_IDLE_QUIET).min(times.refreshed + SEARCH_IDLE_PAUSE_MAX);
@@ -156,6 +159,13 @@ mod tests {
         let start = news.times.refreshed;
         assert_eq!(next_step(news, start), Step::WaitUntil(start + millis(20)));
         assert_eq!(next_step(news, start + millis(20)), Step::Refresh);
+    }
+
+    #[test]
+    fn a_searched_shard_also_pays_for_what_its_refreshes_cost_later() {
+        let mut news = Situation { unrefreshed: true, searched: true, ..situation() };
+        news.times.refresh_cost = millis(2);
+        assert_eq!(next_step(news, news.times.refreshed), Step::WaitUntil(news.times.refreshed + millis(60)));
     }
 
     #[test]
