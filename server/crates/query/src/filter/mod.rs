@@ -3,6 +3,7 @@
 //! A [`Filter`] is a non-scoring query for one shard. [`Filter::open`] returns its [`Matches`] in one segment, which give random access to
 //! blocks of 512 documents. Unsupported queries fall back to a tantivy scorer, which finds documents one by one.
 
+mod addresses;
 mod at_least;
 mod column;
 mod key;
@@ -25,7 +26,6 @@ use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob
 use crate::query::automaton::AutomatonQuery;
 use crate::query::combined_fields::CombinedTerm;
 use crate::query::scoring::FormulaQuery;
-use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use crate::term_lookups::term_info;
 use crate::term_queries::{TermQuery, TermSetQuery};
@@ -68,7 +68,7 @@ pub(crate) enum Filter {
     Terms(Vec<Term>),
     /// A term range over doc values.
     Texts(String, Between),
-    /// An inclusive IP range over doc values.
+    /// An inclusive IP range of a field with doc values.
     Addresses(String, (Ipv6Addr, Ipv6Addr)),
     /// A wildcard pattern over doc values, with the equivalent tantivy query as a fallback.
     Fitting(String, Glob, Arc<dyn IndexQuery>),
@@ -397,21 +397,7 @@ impl Filter {
                 }
                 None => same(false),
             },
-            Filter::Addresses(path, (low, high)) => match leaf.view.numbers(leaf.segment, path)? {
-                Some(column) => {
-                    // Find the segment's first address at or above `low`, and its last at or below `high`.
-                    let (OrdinalLookup::At(first) | OrdinalLookup::Before(first)) = spot_of_address(Some(&column), *low);
-                    let codes = match spot_of_address(Some(&column), *high) {
-                        OrdinalLookup::At(last) => Some((first, last)),
-                        OrdinalLookup::Before(behind) => behind.checked_sub(1).map(|last| (first, last)),
-                    };
-                    match codes.filter(|(first, last)| first <= last) {
-                        Some(codes) => Ok(Box::new(InColumn::new(column, codes, documents))),
-                        None => same(false),
-                    }
-                }
-                None => same(false),
-            },
+            Filter::Addresses(path, bounds) => addresses::matcher(path, *bounds, leaf),
             Filter::Pattern(pattern) => pattern_matcher(pattern, leaf),
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), leaf),
             Filter::Recurring(inner, _) if inner.is_rare_term(leaf)? => inner.matcher(leaf, order),

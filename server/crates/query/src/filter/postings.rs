@@ -104,6 +104,15 @@ pub(super) fn of_any(terms: &[Term], leaf: SegmentContext<'_>) -> Result<Found> 
     Ok(Found::new(blocks))
 }
 
+/// Returns the documents that have any of the terms with these entries.
+pub(super) fn of_entries(index: &InvertedIndex, entries: &[TermInfo], documents: u32) -> Result<Found> {
+    let mut blocks = vec![[0; BLOCK / 64]; (documents as usize).div_ceil(BLOCK)];
+    for entry in entries {
+        set_all(&mut index.read_block_postings_from_terminfo(entry, IndexRecordOption::Basic)?, blocks.as_flattened_mut());
+    }
+    Ok(Found::new(blocks))
+}
+
 fn set_all(postings: &mut BlockSegmentPostings, words: &mut [u64]) {
     while !postings.docs().is_empty() {
         budget::tick();

@@ -97,7 +97,7 @@ fn leaf(random: &mut Random) -> Value {
         5 => json!({"range": {"tag": {"gte": random.of(&WORDS)}}}),
         6 => json!({"range": {"many": {"lte": random.below(40)}}}),
         7 => json!({"match": {"text": format!("{} {}", random.of(&WORDS), random.of(&WORDS))}}),
-        8 => json!({"term": {"ip": "10.0.1.0/25"}}),
+        8 => json!({"term": {"ip": random.of(&["10.0.1.0/25", "10.0.1.8/29", "10.0.0.0/30", "10.0.2.192/27", "10.0.9.0/24"])}}),
         9 => {
             let words = (0..2 + random.below(2)).map(|_| *random.of(&WORDS)).collect::<Vec<_>>();
             json!({"match_phrase": {"text": {"query": words.join(" "), "slop": random.below(3) / 2}}})
