@@ -110,11 +110,16 @@ struct TopKeywords<'s> {
 
 /// Counts documents by term ordinal.
 fn count_all(ords: &NumberColumn, docs: &[DocId], read: &mut Read<u64>, counts: &mut [u32]) {
+    change_counts(ords, docs, read, counts, |count| count + 1);
+}
+
+/// Changes the count of each term once for each of the documents that have it.
+fn change_counts(ords: &NumberColumn, docs: &[DocId], read: &mut Read<u64>, counts: &mut [u32], change: impl Fn(u32) -> u32) {
     read.read(Some(ords), docs);
     read.dedup_each();
     for ord in &read.values {
         if let Some(count) = counts.get_mut(*ord as usize) {
-            *count += 1;
+            *count = change(*count);
         }
     }
 }
@@ -135,6 +140,15 @@ pub(super) fn documents_by_term(leaf: SegmentContext<'_>, name: &str) -> Result<
 }
 
 impl Counted {
+    /// Makes room for the counts, unless there are some.
+    fn allocate(&mut self, memory: &Memory) -> Result<()> {
+        if self.counts.is_empty() {
+            memory.take(self.column.num_terms() * size_of::<u32>())?;
+            self.counts = Arc::new(vec![0; self.column.num_terms()]);
+        }
+        Ok(())
+    }
+
     fn count(&self, ord: u64) -> u32 {
         self.counts.get(ord as usize).copied().unwrap_or(0)
     }
@@ -307,21 +321,38 @@ impl Collector for TopKeywords<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
-        if segment.counts.is_empty() {
-            self.memory.take(segment.column.num_terms() * size_of::<u32>())?;
-            segment.counts = Arc::new(vec![0; segment.column.num_terms()]);
-        }
+        segment.allocate(&self.memory)?;
         count_all(&segment.ords, batch.docs, &mut self.read, Arc::make_mut(&mut segment.counts).as_mut_slice());
         Ok(())
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
-        let leaf = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|leaf| docs == (0..leaf.segment.max_doc()));
-        let (Some(leaf), Some(name)) = (leaf, &self.field.column) else { return self.collect_lists(docs, owning) };
-        segment.counts = documents_by_term(leaf, name)?;
-        segment.is_whole = true;
-        Ok(())
+        let Some(name) = &self.field.column else { return Ok(()) };
+        let leaf = SegmentContext::at(self.shard, segment.ord as u32);
+        let documents = leaf.segment.max_doc();
+        if docs == (0..documents) {
+            segment.counts = documents_by_term(leaf, name)?;
+            segment.is_whole = true;
+            return Ok(());
+        }
+
+        // A time filter cuts the first and the last segment. If it leaves most of one, the rest is subtracted from the cached counts.
+        let outside = documents as usize - docs.len();
+        if 2 * (outside + segment.column.num_terms()) > docs.len() {
+            return self.collect_lists(docs, owning);
+        }
+        let whole = documents_by_term(leaf, name)?;
+        segment.allocate(&self.memory)?;
+        let counts = Arc::make_mut(&mut segment.counts);
+        counts.iter_mut().zip(whole.iter()).for_each(|(count, whole)| *count += whole);
+        let read = &mut self.read;
+        let mut subtract = |docs: &[DocId]| {
+            change_counts(&segment.ords, docs, read, counts, |count| count.saturating_sub(1));
+            Ok(())
+        };
+        each_list(0..docs.start, &mut subtract)?;
+        each_list(docs.end..documents, &mut subtract)
     }
 
     fn take(&mut self, _owning: u32) -> Result<Partial> {
