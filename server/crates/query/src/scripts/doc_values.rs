@@ -15,7 +15,7 @@ use tandem_index::searcher::ShardSearcher;
 use tandem_index::vectors::{Point, SegmentVectors};
 use tandem_mapping::field_types::{GeoPoint, print_ip, split_flat_entry};
 use tandem_mapping::{FieldType, LeafField};
-use tandem_script::{Number, Value};
+use tandem_script::{Number, Numbers, Value};
 use tantivy::columnar::Cardinality;
 use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader, TERMINATED, u64_to_f64, u64_to_i64};
@@ -162,6 +162,15 @@ impl DocValues {
             Decoder::Long => Number::long(u64_to_i64(self.code(doc, 0)?)),
             Decoder::Double => Number::double(u64_to_f64(self.code(doc, 0)?)),
             _ => Number::of(&self.value(doc, 0)?),
+        }
+    }
+
+    /// Returns [`Self::number`] of each document. The usual kinds of column have loops of their own.
+    pub(super) fn numbers(&mut self, docs: impl Iterator<Item = DocId>) -> Numbers {
+        match (&mut self.source, &self.decoder) {
+            (Source::Single(values), Decoder::Long) => docs.map(|doc| Number::long(u64_to_i64(values.get(doc)?))).collect(),
+            (Source::Single(values), Decoder::Double) => docs.map(|doc| Number::double(u64_to_f64(values.get(doc)?))).collect(),
+            _ => docs.map(|doc| self.number(doc)).collect(),
         }
     }
 

@@ -11,7 +11,7 @@ use tandem_common::json::parse_tree;
 use tandem_common::{Error, Result};
 use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
-use tandem_script::{Document, Number, Value};
+use tandem_script::{Document, Number, Numbers, Value};
 use tantivy::postings::{Postings, SegmentPostings};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocId, DocSet, Score, SegmentReader, Term};
@@ -155,6 +155,17 @@ impl Document for SegmentDocument {
 
     fn select(&mut self, place: usize) {
         (self.doc, self.score) = self.batch[place];
+    }
+
+    fn numbers(&mut self, field: usize, count: usize) -> Numbers {
+        match self.fields.get_mut(field) {
+            Some(values) => values.numbers(self.batch.iter().map(|(doc, _)| *doc)),
+            None => vec![None; count],
+        }
+    }
+
+    fn scores(&mut self, _count: usize) -> Numbers {
+        self.batch.iter().map(|(_, score)| Number::double((*score).into())).collect()
     }
 
     fn source(&mut self) -> Result<Value> {

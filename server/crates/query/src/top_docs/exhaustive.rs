@@ -7,7 +7,7 @@ use super::collect::Best;
 use crate::deadline::Deadline;
 use crate::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use crate::query::matching;
-use crate::query::scoring::{FormulaQuery, FormulaWeight};
+use crate::query::scoring::{BatchScoring, FormulaQuery};
 use crate::sort::keys::index_error;
 use crate::term_queries::{PhraseQuery, TermQuery};
 use crate::threads::Searching;
@@ -24,13 +24,13 @@ enum Unknown {
     Any(Box<dyn Weight>),
     /// With the conjunction of its terms: a superset of the matches.
     Phrase(Box<dyn Weight>, Filter),
-    Formula(FormulaWeight),
+    Formula(BatchScoring),
 }
 
 impl Unknown {
     fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Unknown> {
         if let Some(formula) = query.downcast_ref::<FormulaQuery>() {
-            return formula.scoring_weight().map(Unknown::Formula).map_err(index_error);
+            return BatchScoring::new(formula).map(Unknown::Formula);
         }
         let weight = query.weight(EnableScoring::enabled_from_searcher(&shard.searcher)).map_err(index_error)?;
         let Some(phrase) = matching(query).downcast_ref::<PhraseQuery>() else { return Ok(Unknown::Any(weight)) };
@@ -93,9 +93,9 @@ fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, lim
         deadline.attempt(|| match query {
             Unknown::Any(weight) => score_each(&mut found, (*leaf, docs), &**weight, deadline),
             Unknown::Phrase(weight, words) => score_among(&mut found, (*leaf, docs), &**weight, words, deadline),
-            Unknown::Formula(weight) => {
+            Unknown::Formula(scoring) => {
                 let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
-                weight.score_each(leaf.segment, docs, deadline, |doc, score| found.add(*leaf, seq_nos.as_deref(), doc, score))
+                scoring.score_each(*leaf, docs, deadline, |doc, score| found.add(*leaf, seq_nos.as_deref(), doc, score))
             }
         })?;
         if deadline.was_over() {

@@ -1,7 +1,6 @@
 //! A query that applies a formula to each match of another query.
 
 use super::guard::{nesting_level, plain, restricted, with_guards};
-use crate::deadline::Deadline;
 use crate::explain::{Explain, Explainer, Explanation, java_float};
 use crate::failure::Failure;
 use crate::query::{Built, QueryContext};
@@ -14,9 +13,6 @@ use tandem_index::searcher::ShardSearcher;
 use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{EmptyScorer, EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
-
-/// The most documents that a formula gets at once.
-const BATCH_DOCUMENTS: usize = 256;
 
 /// The result of a formula is at most `slope` times the score of the inner query, plus `offset`. Neither is negative.
 #[derive(Clone, Copy)]
@@ -68,9 +64,9 @@ pub(crate) struct FormulaQuery {
     pub(crate) boost: Score,
     /// Queries that every relevant document matches.
     pub(super) guards: Vec<Arc<dyn IndexQuery>>,
-    formula: Arc<dyn Formula>,
-    shard: Arc<ShardSearcher>,
-    failure: Failure,
+    pub(super) formula: Arc<dyn Formula>,
+    pub(super) shard: Arc<ShardSearcher>,
+    pub(super) failure: Failure,
 }
 
 impl FormulaQuery {
@@ -119,7 +115,7 @@ impl FormulaQuery {
         self.formula.open(segment, self.filter_scorers(segment, filters)?)
     }
 
-    fn filter_scorers(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Vec<Box<dyn Scorer>>> {
+    pub(super) fn filter_scorers(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Vec<Box<dyn Scorer>>> {
         self.failure.check()?;
         filters.iter().map(|filter| filter.scorer(segment, 1.0).map_err(crate::index_error)).collect()
     }
@@ -128,9 +124,8 @@ impl FormulaQuery {
     pub(crate) fn scoring_weight(&self) -> tantivy::Result<FormulaWeight> {
         let unscored = EnableScoring::disabled_from_searcher(&self.shard.searcher);
         let scored = EnableScoring::enabled_from_searcher(&self.shard.searcher);
-        let inner = restricted(with_guards(&*self.inner, self.guards.iter()), &self.guards);
         Ok(FormulaWeight {
-            inner: inner.weight(if self.formula.needs_score() { scored } else { unscored })?,
+            inner: self.guarded_inner().weight(if self.formula.needs_score() { scored } else { unscored })?,
             filters: self.filter_weights()?,
             query: self.clone(),
         })
@@ -148,6 +143,10 @@ impl FormulaQuery {
     /// Whether one of `filters` matches the document to explain.
     pub(super) fn filter_matches(&self, filter: usize, at: Explainer<'_>) -> Result<bool> {
         at.matches(&*self.guarded(&*self.filters[filter]))
+    }
+
+    pub(super) fn guarded_inner(&self) -> Built {
+        restricted(with_guards(&*self.inner, self.guards.iter()), &self.guards)
     }
 
     fn guarded(&self, filter: &dyn IndexQuery) -> Built {
@@ -202,52 +201,9 @@ impl Explain for FormulaQuery {
 }
 
 pub(crate) struct FormulaWeight {
-    query: FormulaQuery,
-    inner: Box<dyn Weight>,
-    filters: Vec<Box<dyn Weight>>,
-}
-
-impl FormulaWeight {
-    /// Passes each live match among `docs` to `collect` with its score. It is faster than a scorer, which must not read ahead.
-    pub(crate) fn score_each(
-        &self,
-        segment: &SegmentReader,
-        docs: &Range<DocId>,
-        deadline: &Deadline,
-        mut collect: impl FnMut(DocId, Score),
-    ) -> Result<()> {
-        let query = &self.query;
-        let (inner_boost, factor) = query.split_boost(1.0);
-        let mut evaluate = query.formula.open_batches(segment, query.filter_scorers(segment, &self.filters)?)?;
-        let mut inner = self.inner.scorer(segment, inner_boost).map_err(crate::index_error)?;
-        let needs_score = query.needs_score();
-
-        let mut batch = Vec::with_capacity(BATCH_DOCUMENTS);
-        let mut results = Vec::with_capacity(BATCH_DOCUMENTS);
-        // A timeout drops the current batch. The first ones are short, so that a slow script still yields hits.
-        let mut batch_length = 1;
-        let mut doc = if inner.doc() < docs.start { inner.seek(docs.start) } else { inner.doc() };
-        while doc < docs.end && !deadline.ends() {
-            while doc < docs.end && batch.len() < batch_length {
-                budget::spend(4);
-                if !segment.is_deleted(doc) {
-                    batch.push((doc, if needs_score { inner.score() } else { 0.0 }));
-                }
-                doc = inner.advance();
-            }
-            query.failure.check()?;
-            evaluate(&batch, &mut results)?;
-
-            for ((doc, _), result) in batch.drain(..).zip(results.drain(..)) {
-                let score = result as Score * factor;
-                if query.min_score.is_none_or(|minimum| score >= minimum) {
-                    collect(doc, score);
-                }
-            }
-            batch_length = (2 * batch_length).min(BATCH_DOCUMENTS);
-        }
-        Ok(())
-    }
+    pub(super) query: FormulaQuery,
+    pub(super) inner: Box<dyn Weight>,
+    pub(super) filters: Vec<Box<dyn Weight>>,
 }
 
 impl Weight for FormulaWeight {

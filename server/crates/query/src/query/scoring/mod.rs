@@ -7,6 +7,7 @@
 //! - *How it fails*: a scorer records its error in [`super::QueryContext::failure`], and ends.
 //! - *How it is tested*: the scenario `search/scoring.yaml`, and the generated comparison.
 
+mod batches;
 pub(super) mod boosting;
 mod combination;
 mod decay;
@@ -24,9 +25,10 @@ pub(super) mod rank_feature;
 pub(super) mod script;
 pub(super) mod script_score;
 
+pub(crate) use batches::BatchScoring;
 pub(crate) use feature::{FeatureQuery, MaxScores};
 pub(super) use formula::Formula;
-pub(crate) use formula::{FormulaBounds, FormulaQuery, FormulaWeight, LinearBound};
+pub(crate) use formula::{FormulaBounds, FormulaQuery, LinearBound};
 pub(super) use guard::guard_formulas;
 pub(crate) use guard::has_formula;
 pub(crate) use numeric::Numeric;
