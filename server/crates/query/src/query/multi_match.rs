@@ -7,7 +7,6 @@ use super::match_::{MatchOptions, build_match};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::match_phrase_prefix::build_phrase_prefix;
-use super::text::fields_matching;
 use super::to_json::{float, object, weighted, zero_terms};
 use super::transparent::DisMax;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, boosted, derived, nothing, number, parsing_at, text, texts, unsupported};
@@ -16,7 +15,7 @@ use std::collections::HashMap;
 use tandem_common::json::{Node, java_double};
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
 use tandem_common::{Error, Result};
-use tandem_mapping::FieldType;
+use tandem_mapping::{FieldType, LeafField, Mapping};
 
 #[derive(Clone, Debug)]
 pub(super) struct MultiMatchQuery {
@@ -148,7 +147,7 @@ pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f
 }
 
 /// Expands names and patterns to fields with boosts, and returns whether there was a pattern. Empty `fields` means all fields. The
-/// boosts of all that match a field are multiplied.
+/// boosts of all that match a field are multiplied. Of a name or pattern that is given twice, the later one counts.
 pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<(Vec<(String, f32)>, bool)> {
     let mapping = context.shard.schema.mapping();
     let mut found: Vec<(String, f32)> = Vec::new();
@@ -157,16 +156,16 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
         let searchable = mapping.leaves().iter().filter(|leaf| {
             !matches!(leaf.field_type, FieldType::Boolean | FieldType::Alias)
                 && !leaf.field_type.has_dedicated_query()
-                && leaf.options().index
+                && (leaf.options().index || (leaf.field_type == FieldType::Keyword && leaf.options().doc_values))
         });
         found.extend(searchable.map(|leaf| (leaf.path.to_string(), 1.0)));
     }
-    for (name, boost) in fields {
+    for (name, boost) in once_each(fields.to_vec(), |_, later| later) {
         if name.contains('*') {
             has_patterns = true;
-            found.extend(fields_matching(mapping, name).map(|leaf| (leaf.path.to_string(), *boost)));
+            found.extend(names_matching(mapping, &name).map(|found| (found.to_owned(), boost)));
         } else {
-            found.push((name.clone(), *boost));
+            found.push((name, boost));
         }
     }
     let found = once_each(found, |one, other| one * other);
@@ -175,6 +174,15 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
         return Err(Error::illegal_argument(format!("field expansion matches too many fields, limit: {limit}, got: {count}")));
     }
     Ok((found, has_patterns))
+}
+
+/// Returns the names that a pattern matches. As in OpenSearch, an alias is a field of its own, unless the pattern matches its target too.
+fn names_matching<'m>(mapping: &'m Mapping, pattern: &'m str) -> impl Iterator<Item = &'m str> {
+    let is_matched = move |leaf: &LeafField| tandem_common::pattern::matches(pattern, &leaf.path);
+    mapping.leaves().iter().filter(move |leaf| is_matched(leaf)).filter_map(move |leaf| {
+        let target = mapping.resolve_alias(leaf)?;
+        Some(if is_matched(target) { &*target.path } else { &*leaf.path })
+    })
 }
 
 /// Keeps each name in its first place, with the boost that `combine` makes of all its boosts.

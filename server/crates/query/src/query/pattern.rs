@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use std::ops::{Bound, ControlFlow, RangeBounds};
 use std::sync::Arc;
 use tandem_common::json::Node;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_mapping::field_types::flat_entry;
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
@@ -51,6 +51,34 @@ impl PatternKind {
             PatternKind::Wildcard => "wildcard",
             PatternKind::Regexp(_) => "regexp",
         }
+    }
+
+    /// Normalizes a pattern of this kind. The wildcards and the escaped characters of a wildcard pattern are left out, because a
+    /// normalizer that strips punctuation would remove them.
+    pub(super) fn normalize(self, pattern: &str, normalize: impl Fn(&str) -> String) -> String {
+        if self != PatternKind::Wildcard {
+            return normalize(pattern);
+        }
+
+        let mut normalized = String::with_capacity(pattern.len());
+        let mut rest = pattern;
+        while !rest.is_empty() {
+            budget::tick();
+            let length = match rest.find(['*', '?', '\\']).unwrap_or(rest.len()) {
+                0 => {
+                    let letters = if rest.starts_with('\\') { 2 } else { 1 };
+                    let length = rest.chars().take(letters).map(char::len_utf8).sum();
+                    normalized.push_str(&rest[..length]);
+                    length
+                }
+                length => {
+                    normalized.push_str(&normalize(&rest[..length]));
+                    length
+                }
+            };
+            rest = &rest[length..];
+        }
+        normalized
     }
 }
 
@@ -107,7 +135,7 @@ impl PatternQuery {
         {
             return Ok(typed);
         }
-        let pattern = normalized(context, leaf, &self.value);
+        let pattern = self.kind.normalize(&self.value, |text| normalized(context, leaf, text));
         if leaf.field_type == FieldType::Wildcard {
             let matches_all = match self.kind {
                 PatternKind::Exact => false,

@@ -316,7 +316,7 @@ impl Builder<'_> {
     fn multi_term(&self, field: &str, pattern: &str, kind: PatternKind) -> Result<Option<Built>> {
         // A prefix of a keyword is not analyzed.
         let is_literal = matches!(kind, PatternKind::Prefix) && !is_text(self.context, field);
-        let pattern = if is_literal { pattern.to_owned() } else { self.normalized(field, pattern) };
+        let pattern = if is_literal { pattern.to_owned() } else { kind.normalize(pattern, |text| self.normalized(field, text)) };
         PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, pattern, kind) }.build(self.context).map(Some)
     }
 

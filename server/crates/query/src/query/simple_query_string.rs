@@ -182,8 +182,8 @@ impl Builder<'_> {
             }
             Token::Prefix(text) => self.over_fields(1.0, |field| {
                 if self.query.analyze_wildcard && is_text(self.context, field) {
-                    let options = MatchOptions { all_words: false, ..self.options() };
-                    return Ok(Some(build_analyzed_prefix(self.context, field, &text.as_str().into(), &options)?.unwrap_or_else(nothing)));
+                    let built = build_analyzed_prefix(self.context, field, &text.as_str().into(), &self.options())?;
+                    return Ok(Some(built.unwrap_or_else(nothing)));
                 }
                 let value = self.normalized(field, text);
                 PatternQuery::new(field, value, PatternKind::Prefix).build(self.context).map(Some)
