@@ -54,13 +54,40 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     common.query("hybrid", HybridQuery { subqueries, pagination_depth })
 }
 
-/// Adds a filter to a subquery. For `knn` it is pushed into the query, so that the search still finds `k` documents.
+/// Adds a filter to a subquery.
 fn restricted(mut subquery: Value, filter: &Value) -> Value {
-    let knn = subquery.get_mut("knn").and_then(Value::as_object_mut).and_then(|knn| knn.values_mut().find_map(Value::as_object_mut));
-    let Some(knn) = knn else { return json!({"bool": {"must": subquery, "filter": filter}}) };
-    let filters = json!({"bool": {"filter": knn.get("filter").into_iter().chain([filter]).collect::<Vec<_>>()}});
-    knn.insert("filter".to_owned(), filters);
-    subquery
+    filter_neighbours(&mut subquery, filter);
+    if subquery.get("knn").is_some() { subquery } else { json!({"bool": {"must": subquery, "filter": filter}}) }
+}
+
+/// Pushes a filter into each `knn` query that gives hits to `query`, so that its `k` documents are chosen among those that the filter lets
+/// through. Excluding clauses and joins of parents and children are left alone: their matches are not the hits.
+///
+/// The recursion is as deep as the query, which has been parsed.
+fn filter_neighbours(query: &mut Value, filter: &Value) {
+    if let Value::Array(clauses) = query {
+        return clauses.iter_mut().for_each(|clause| filter_neighbours(clause, filter));
+    }
+    let Some((kind, body)) = query.as_object_mut().and_then(|query| query.iter_mut().next()) else { return };
+    let keys: &[&str] = match kind.as_str() {
+        "bool" => &["must", "should", "filter"],
+        "nested" | "function_score" | "script_score" => &["query"],
+        "constant_score" => &["filter"],
+        "dis_max" => &["queries"],
+        "boosting" => &["positive"],
+        "knn" => {
+            if let Some(knn) = body.as_object_mut().and_then(|fields| fields.values_mut().find_map(Value::as_object_mut)) {
+                let own = knn.get("filter").filter(|own| !own.is_null());
+                let filters = json!({"bool": {"filter": own.into_iter().chain([filter]).collect::<Vec<_>>()}});
+                knn.insert("filter".to_owned(), filters);
+            }
+            return;
+        }
+        _ => return,
+    };
+    for key in keys {
+        body.get_mut(key).into_iter().for_each(|inner| filter_neighbours(inner, filter));
+    }
 }
 
 fn not_top_level() -> Error {
