@@ -117,6 +117,13 @@ scenarios:
       - {do: PUT /create-a?wait_for_active_shards=2&timeout=500ms, status: 200, match: {acknowledged: true, shards_acknowledged: false, index: create-a}}
       - {do: HEAD /create-a, status: 200}
 
+  - name: a wait for more copies than the index would have creates nothing
+    steps:
+      - {do: PUT /create-a?wait_for_active_shards=3, status: 400, error: {type: illegal_argument_exception, reason: 'invalid wait_for_active_shards[3]: cannot be greater than number of shard copies [2]'}}
+      - {do: PUT /create-a?wait_for_active_shards=3, body: {settings: {auto_expand_replicas: 0-1}}, status: 400}
+      - {do: HEAD /create-a, status: 404}
+      - {do: PUT /create-a?wait_for_active_shards=2&timeout=10ms, body: {settings: {auto_expand_replicas: 0-1}}, status: 200, match: {shards_acknowledged: false}}
+
   - name: bad parameters are refused
     steps:
       - {do: PUT /create-a?timeout=abc, status: 400, error: {type: illegal_argument_exception, reason: 'failed to parse setting [timeout] with value [abc] as a time value: unit is missing or unrecognized'}}

@@ -110,28 +110,27 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         }
         Err(error)
     })?;
+    let wanted = parse_active_shards(&state, &command, request.wait_for_active_shards.as_deref())?;
     let rule = command.mapping.token_rule();
     super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json(), rule).await?;
     context.warnings.extend(rule.is_original().then(|| OLD_TOKENS.to_owned()));
     context.warnings.extend(warnings(&command.settings));
     super::vector_format::choose(services, context, &mut command).await;
     let uuid = command.uuid.clone();
-    let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
-    let replicas = state.index_by_uuid(&uuid).map_or(0, |index| index.number_of_replicas());
-    let wanted = wanted_copies(request.wait_for_active_shards.as_deref(), replicas)?;
+    services.cluster.submit(context, Command::CreateIndex(command)).await?;
     let shards_acknowledged = wait_for_copies(services, context, &uuid, wanted).await;
     Ok(CreateIndexResponse { acknowledged: true, shards_acknowledged, index: name })
 }
 
 /// Parses `wait_for_active_shards` for an index that is about to be created, so that a bad value changes nothing.
 pub(crate) fn parse_active_shards(state: &ClusterState, index: &CreateIndex, text: Option<&str>) -> Result<usize> {
-    let expands = AUTO_EXPAND_REPLICAS.text(&index.settings) != AUTO_EXPAND_REPLICAS.default;
-    match text {
-        // The number of replicas is not known yet.
-        Some("all") if expands => Ok(ALL_COPIES),
-        _ if expands => wanted_copies(text, state.data_nodes().saturating_sub(1)),
-        _ => wanted_copies(text, NUMBER_OF_REPLICAS.get(&index.settings)),
+    // With `auto_expand_replicas`, the number of replicas is not known yet.
+    if text == Some("all") {
+        return Ok(ALL_COPIES);
     }
+    let range = tandem_common::settings::replicas(AUTO_EXPAND_REPLICAS.key, AUTO_EXPAND_REPLICAS.text(&index.settings)).ok().flatten();
+    let expanded = range.map_or(0, |(min, max)| state.data_nodes().saturating_sub(1).min(max).max(min));
+    wanted_copies(text, NUMBER_OF_REPLICAS.get(&index.settings).max(expanded))
 }
 
 /// Parses `wait_for_active_shards` into a number of copies.

@@ -24,6 +24,13 @@ pub struct OpenCloseResponse {
 /// No such index; an invalid `wait_for_active_shards`.
 #[tandem_common::boxed]
 pub async fn open(services: &Services, context: &Context, indices: IndexNames, wait_for: Option<&str>) -> Result<OpenCloseResponse> {
+    // A refused request must not have opened anything.
+    for index in resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata)? {
+        if index.state != IndexState::Open {
+            wanted_copies(wait_for, index.number_of_replicas())?;
+        }
+    }
+
     let changed = change(&services.cluster, context, &indices, IndexState::Open).await?;
     let mut shards_acknowledged = true;
     for index in &changed {
