@@ -27,6 +27,14 @@ pub fn date_math_names(names: String, clock: impl FnOnce() -> i64) -> Result<Str
 }
 
 fn dated_name(name: &str, now_millis: i64) -> Result<String> {
+    // The name of another cluster's index follows that cluster's alias. Date math itself may have a colon in its format.
+    match name.split_once(':').filter(|(cluster, _)| !cluster.contains('<')) {
+        Some((cluster, index)) => Ok(format!("{cluster}:{}", dated_local_name(index, now_millis)?)),
+        None => dated_local_name(name, now_millis),
+    }
+}
+
+fn dated_local_name(name: &str, now_millis: i64) -> Result<String> {
     let (excluded, expression) = name.strip_prefix('-').map_or(("", name), |rest| ("-", rest));
     let Some(inner) = expression.strip_prefix('<') else { return Ok(name.to_owned()) };
     let Some(body) = inner.strip_suffix('>') else { return Ok(name.to_owned()) };
@@ -103,6 +111,10 @@ mod tests {
             ("<logs-{now/h{HH|Etc/GMT+5}}>", "logs-08"),
             ("<logs-{2026.03.09||/M{yyyy.MM.dd|+12:00}}>", "logs-2026.03.01"),
             ("<logs-{202603||/M{yyyyMM}}>", "logs-202603"),
+            ("far:<d-{now/d}>", "far:d-2024.03.22"),
+            ("*:-<d-{now/d{yyyy.MM.dd|+12:00}}>", "*:-d-2024.03.23"),
+            ("<far:d-{now/d}>", "far:d-2024.03.22"),
+            ("far:d", "far:d"),
             ("<open", "<open"),
         ] {
             assert_eq!(dated_name(name, now).unwrap(), dated, "{name}");
