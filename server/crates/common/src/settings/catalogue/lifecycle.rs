@@ -49,7 +49,7 @@ settings! {
     /// The old name of index.plugins.index_state_management.auto_manage.
     OLD_AUTO_MANAGE: bool = "index.opendistro.index_state_management.auto_manage", "true", Bool;
     /// As in OpenSearch, this attaches no policy. Use ism_template or _plugins/_ism/add.
-    ISM_POLICY_ID: String = "index.plugins.index_state_management.policy_id", "", Text, NoEffect;
+    ISM_POLICY_ID: String = "index.plugins.index_state_management.policy_id", "", Text, Warned;
     /// As in OpenSearch, this attaches no policy. Use ism_template or _plugins/_ism/add.
-    OLD_ISM_POLICY_ID: String = "index.opendistro.index_state_management.policy_id", "", Text, NoEffect;
+    OLD_ISM_POLICY_ID: String = "index.opendistro.index_state_management.policy_id", "", Text, Warned;
 }
