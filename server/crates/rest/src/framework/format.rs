@@ -1,11 +1,12 @@
 //! Body formats other than JSON. A request body is converted to JSON before it is parsed, and a response is converted last.
 
 mod transcode;
+mod yaml_depth;
 
 use super::render;
 use bytes::Bytes;
 use tandem_action::memory::Permit;
-use tandem_common::json::{DEPTH_MAX, Node, to_bytes, too_deep};
+use tandem_common::json::{Node, to_bytes};
 use tandem_common::{Error, Result, budget};
 use transcode::{Binary, Decoded};
 
@@ -97,20 +98,8 @@ impl Format {
     }
 }
 
-/// The YAML library scans all open brackets at each step, so a text of only brackets would take minutes. Their depth is therefore limited.
-/// Brackets in quotes count too, since no real text leaves that many unclosed.
 fn read_yaml(body: &[u8]) -> Result<Decoded> {
-    let mut open = 0_usize;
-    for byte in body {
-        match byte {
-            b'[' | b'{' => open += 1,
-            b']' | b'}' => open = open.saturating_sub(1),
-            _ => {}
-        }
-        if open > DEPTH_MAX {
-            return Err(too_deep(open));
-        }
-    }
+    yaml_depth::check(body)?;
     serde_norway::from_slice(body).map_err(|error| refused(&error))
 }
 
@@ -159,6 +148,21 @@ mod tests {
         let deep = |start: &[u8], level: u8| [start, &[level; 1_000_000]].concat();
         assert!(read(Format::Cbor, deep(b"", 0x81)).is_err() && read(Format::Smile, deep(b":)\n\0", 0xf8)).is_err());
         assert!(matches!(read(Format::Yaml, deep(b"", b'[')), Err(Error::StreamConstraints { .. })));
-        assert!(read(Format::Yaml, [b"[".repeat(DEPTH_MAX), b"a,".repeat(10_000)].concat()).is_err());
+    }
+
+    #[test]
+    fn only_the_true_depth_of_yaml_counts() {
+        for level in [r#"["]","#, "{']': ", "[ # ]\n", "[ # ]\u{85}", r#"["\"]","#] {
+            let refused = read(Format::Yaml, format!("a: {}1{}", level.repeat(200_000), "]".repeat(200_000)));
+            assert!(matches!(refused, Err(Error::StreamConstraints { .. })), "{level}");
+        }
+
+        let brackets = "[{".repeat(2_000);
+        for (text, value) in [("'B'", "B"), ("\"B\"", "B"), ("xB", "xB"), ("x # B", "x"), ("|-\n  B", "B")] {
+            let found = read(Format::Yaml, format!("a: {text}").replace('B', &brackets));
+            assert_eq!(found.unwrap(), json!({"a": value.replace('B', &brackets)}));
+        }
+        assert!(read(Format::Yaml, format!("a: [{}]", "[1],".repeat(2_000))).is_ok());
+        assert!(read(Format::Yaml, format!("{}{}", "[".repeat(128), "]".repeat(128))).is_ok());
     }
 }
