@@ -73,16 +73,16 @@ fn a_search_that_races_with_a_close_says_that_the_index_is_closed() {
     // About one round in eight has a search that finds the index open and its shard closed.
     for round in 0..30 {
         let index = format!("i{round}");
-        node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
-        let target = format!("/{index}/_search");
+        node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));
         std::thread::scope(|scope| {
-            for _ in 0..8 {
+            for parameters in ["", "?scroll=1s", "?search_type=dfs_query_then_fetch"].into_iter().cycle().take(9) {
                 let client = node.client().with_silence_limit(Duration::from_secs(40));
-                let target = &target;
+                let target = format!("/{index}/_search{parameters}");
                 let is_closed = move || {
-                    let (status, response) = client.json("GET", target, None).unwrap();
-                    assert!(status < 500, "{response}");
-                    response["error"]["root_cause"][0]["type"] == "index_closed_exception"
+                    let (status, response) = client.json("GET", &target, None).unwrap();
+                    let is_closed = response["error"]["type"] == "index_closed_exception";
+                    assert!(is_closed || (status == 200 && response["_shards"]["failed"] == 0), "{response}");
+                    is_closed
                 };
                 scope.spawn(move || eventually(LIMIT, "the index is closed", is_closed));
             }

@@ -237,7 +237,7 @@ impl<'a> CopyIterator<'a> {
 }
 
 /// Whether an index is closed. A retired one does not count, because its name may belong to an open index by now.
-fn is_closed(state: &ClusterState, index: &IndexUuid) -> bool {
+pub(super) fn is_closed(state: &ClusterState, index: &IndexUuid) -> bool {
     !state.retired.contains_key(index) && state.index_by_uuid(index).is_some_and(|index| index.state != IndexState::Open)
 }
 

@@ -4,6 +4,7 @@
 //! fetched from the same searchers (`merge`). Further searches find the inner hits of collapsed groups (`expand`).
 
 mod boosts;
+mod closed;
 mod expand;
 mod merge;
 mod mmr;
@@ -112,7 +113,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: SearchR
     }
     lookups::resolve(services, context, &request.indices, &mut source).await?;
     let search = Search { services, context, request: &request, shards: Shards::AnyCopy, now_millis: clock::wall_millis() };
-    search.run(Arc::new(source)).await
+    closed::explain(services, &request, search.run(Arc::new(source)).await)
 }
 
 /// Opens reader contexts and searches them. Only those of a scroll stay open.
@@ -135,7 +136,8 @@ async fn on_new_readers(services: &Services, context: &Context, request: &Search
         cluster: None,
     };
     let opened = contexts::open(services, context, open).await?;
-    let mut response = on_readers(services, context, request, source, &opened.readers, &opened.failures).await?;
+    let outcome = on_readers(services, context, request, source, &opened.readers, &opened.failures).await;
+    let mut response = closed::explain(services, request, outcome)?;
     response.clusters = opened.clusters;
     if kind == Kind::Scroll && !opened.readers.is_empty() {
         response.scroll_id = Some(contexts::encode_id(&opened.readers)?);
