@@ -6,6 +6,7 @@ use std::time::Duration;
 use tandem_cluster_tests::cluster::{Plan, TestCluster};
 use tandem_cluster_tests::disk::SmallDisk;
 use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_common::env::disk::DiskCondition;
 
 const DOCUMENTS: usize = 500;
 /// Changes of the metadata that are made on full disks, and the size of each in bytes.
@@ -33,6 +34,23 @@ fn fill(cluster: &TestCluster) {
 fn assert_searchable(node: &TestNode) {
     let found = node.must(200, "GET", "/kept/_search?size=0&track_total_hits=true", None);
     assert!(found["hits"]["total"]["value"].as_u64() >= Some(DOCUMENTS as u64), "{found}");
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_replica_whose_disk_is_too_full_to_promote_it_answers_realtime_gets() {
+    let mut cluster = TestCluster::start(NODE, "unpromoted", 3);
+    load(&cluster, "kept");
+    let primary = cluster.primary_of("kept", 0);
+    cluster.nodes.iter().for_each(|node| node.set_disk(DiskCondition::Full));
+    cluster.nodes[primary].kill();
+    cluster.wait_for_nodes(2);
+
+    assert!(write(cluster.any(), "during") >= 400, "the replica has been promoted");
+    for node in cluster.running() {
+        assert_eq!(node.must(200, "GET", "/kept/_doc/d1", None)["_source"]["id"], "d1");
+        assert_eq!(node.must(404, "GET", "/kept/_doc/during", None)["found"], false);
+    }
 }
 
 #[test]

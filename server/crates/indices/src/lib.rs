@@ -98,6 +98,8 @@ struct Slot {
     is_outdated: bool,
     /// Whether the translog has been truncated for the promotion that the cluster state asks for.
     is_cut_back: bool,
+    /// Whether its disk has been too full to store its term as the primary.
+    lacked_room_to_lead: bool,
     created: clock::Instant,
     /// When its last scrub began, in epoch milliseconds, once the copy has been asked.
     scrubbed_millis: Option<i64>,
@@ -196,6 +198,17 @@ impl IndicesService {
             }
             _ => Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active on this node", key.0, key.1) }),
         }
+    }
+
+    /// The copy on this node that is to be the primary, and is kept open although its disk is too full to promote it. It is in sync and no
+    /// other copy takes writes, so it has the latest acknowledged state of each document.
+    pub fn primary_without_room(&self, key: &ShardKey) -> Option<Arc<IndexShard>> {
+        let state = self.cluster.state();
+        let named = state.primary(&key.0, key.1)?.allocation_id.as_ref()?;
+        let slots = self.slots.lock();
+        let slot = slots.get(key).filter(|slot| slot.allocation_id == *named && slot.lacked_room_to_lead && !slot.leaving)?;
+        // A copy that has never been active may not have heard of the global checkpoint.
+        slot.active.and(slot.shard.clone())
     }
 
     /// Whether the cluster state has another copy than `shard` as the primary, in a later term than `primary_term`.

@@ -318,6 +318,7 @@ fn new_slot(desired: &Desired) -> Slot {
         index_was_closed: desired.index.state == IndexState::Close,
         is_outdated: false,
         is_cut_back: false,
+        lacked_room_to_lead: false,
         created: clock::now(),
         scrubbed_millis: None,
     }
@@ -394,6 +395,10 @@ impl Job {
         if self.indices.active(&self.key).is_none_or(|(_, role, _)| role == Role::Follower) {
             return false;
         }
+        if let Some(slot) = self.own_slot(&mut self.indices.slots.lock()) {
+            slot.lacked_room_to_lead = true;
+        }
+
         let cluster = &self.indices.cluster;
         let context = Context::background(ACTION).within(ROOM_EVIDENCE_WAIT);
         let are_all_full = |state: &ClusterState| (!state.has_room_beside(&cluster.local_node().id)).then_some(());

@@ -227,7 +227,8 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
             Err(_) if !request.linearizable && services.cluster.check_lease().is_err() => {
                 return get_without_confirmed_primary(services, context, key, request).await;
             }
-            Err(error) => return Err(error),
+            Err(error) if request.linearizable => return Err(error),
+            Err(error) => services.indices.primary_without_room(key).ok_or(error)?,
         },
         false => services.indices.serving(context, key).await?,
     };
