@@ -94,12 +94,6 @@ fn data_nodes_outlive_the_disk_of_the_only_cluster_manager() {
     manager.restart();
     manager.must(200, "GET", "/_cluster/health?wait_for_status=green&wait_for_nodes=3", None);
     assert_eq!(manager.documents("orders").len(), 10);
-
-    first.kill();
-    first.take_settings("node.roles");
-    first.configure(["node.roles=ingest".to_owned()]);
-    first.restart();
-    wait_for_log(first, "has shard data but not the data role");
 }
 
 #[test]

@@ -40,6 +40,30 @@ fn data_node(cluster: &str, seed: &TestNode) -> TestNode {
 }
 
 #[test]
+fn a_node_with_shards_refuses_to_lose_the_data_role_unless_it_has_run_without_it() {
+    let (manager, mut node) = manager_and_data_node("repurposed");
+    manager.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
+    manager.must(200, "PUT", "/m?wait_for_active_shards=2", None);
+    node.stop_in_order();
+    node.take_settings("node.roles");
+    node.configure(["node.roles=ingest".to_owned()]);
+    node.spawn();
+    eventually(Duration::from_secs(20), "the node refuses to start", || node.log().contains("no longer has [data]"));
+    node.kill();
+
+    // The folder is moved away as the refusal says, and comes back after a run.
+    let indices = node.data().join("indices");
+    let moved = node.data().join("moved");
+    std::fs::rename(&indices, &moved).unwrap();
+    node.restart();
+    node.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
+    node.stop_in_order();
+    std::fs::rename(&moved, &indices).unwrap();
+    node.restart();
+    assert!(node.log().contains("has shard data but not the data role"));
+}
+
+#[test]
 #[ignore = "ci"]
 fn nodes_obey_their_roles_and_may_change_their_address() {
     let mut cluster = TestCluster::start(NODE, "members", 5);

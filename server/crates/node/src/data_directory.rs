@@ -5,6 +5,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tandem_cluster::offline::StoredMetadata;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, IndexUuid, NodeId, Result, blocking, log};
 use tandem_config::data_folder;
@@ -74,18 +75,38 @@ fn check_format(data: &Path) -> Result<u32> {
     })
 }
 
-/// Says that a node without the data role has shards.
-pub(crate) fn warn_of_unused_shards(data: &Path) -> Result<()> {
+/// Checks the folder of a node that lacks the data role.
+///
+/// # Errors
+/// The node holds shards, and had the role when it last ran. They may be the only copies, and would vanish from the cluster. A node that
+/// has run without the role before only warns, so that an upgrade does not stop it.
+pub(crate) fn check_unused_shards(data: &Path, node: &NodeId) -> Result<()> {
     let folder = data.join("indices");
-    let indices = fs::list(&folder)?.len();
-    if indices > 0 {
-        log::error!(
-            indices,
-            folder = %folder.display(),
-            "this node has shard data but not the data role, so it serves none of it; add [data] to [node.roles], or delete the folder \
-             once the cluster is green"
-        );
+    let mut shards = 0;
+    for index in fs::list(&folder)? {
+        let entries = fs::list(&folder.join(index)).unwrap_or_default();
+        shards += entries.iter().filter(|name| name.parse::<u32>().is_ok()).count();
     }
+    if shards == 0 {
+        return Ok(());
+    }
+
+    // If the metadata cannot be read, opening it reports that next.
+    let folder = folder.display();
+    if StoredMetadata::read(&data.join("raft")).is_ok_and(|stored| stored.had_data_role(node)) {
+        let reason = format!(
+            "this node holds {shards} shard copies, which the cluster would lose because [node.roles] no longer has [data]. Start it with \
+             that role, name it in [cluster.routing.allocation.exclude._name], and remove the role once _cat/shards lists none on it. If \
+             the cluster is green without this node, you may move the folder [{folder}] away instead"
+        );
+        return Err(Error::IllegalState { reason });
+    }
+    log::error!(
+        shards,
+        %folder,
+        "this node has shard data but not the data role, so it serves none of it; add [data] to [node.roles], or delete the folder once \
+         the cluster is green"
+    );
     Ok(())
 }
 

@@ -95,7 +95,8 @@ impl Node {
         };
         if !node.is_data() {
             let data = data.clone();
-            blocking::run(move || data_directory::warn_of_unused_shards(&data)).await?;
+            let id = node.id.clone();
+            blocking::run(move || data_directory::check_unused_shards(&data, &id)).await?;
         }
         let discovery = DiscoveryConfig {
             seed_hosts: config.seed_hosts(),

@@ -6,6 +6,7 @@ use super::Identity;
 use super::log_store::LogStore;
 use super::state_machine::{Applied, SNAPSHOT_FILE, StateMachine};
 use openraft::{CommittedLeaderId, LogId, LogIdOptionExt as _, Vote};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use tandem_common::env::{clock, fs, rng};
 use tandem_common::{Error, NodeId, Result, checked_file};
@@ -21,6 +22,8 @@ pub struct StoredMetadata {
     folder: PathBuf,
     log: LogStore,
     applied: Applied,
+    /// Whether each node had the data role when it was last a member, as far back as the snapshot.
+    data_roles: BTreeMap<NodeId, bool>,
 }
 
 impl StoredMetadata {
@@ -32,13 +35,18 @@ impl StoredMetadata {
         let machine = StateMachine::open(folder, watch::Sender::default(), watch::Sender::default())?;
         let log = LogStore::open(folder, machine.snapshot_file())?;
         let mut applied = machine.into_applied();
+        let mut data_roles = BTreeMap::new();
+        let mut note_roles = |state: &ClusterState| data_roles.extend(state.nodes.values().map(|node| (node.id.clone(), node.is_data())));
+        note_roles(&applied.state);
         for entry in log.entries_from(applied.last.next_index()) {
             applied.apply(entry);
+            note_roles(&applied.state);
         }
         if let Some(before) = checked_file::read::<Applied>(&folder.join(DETACHED_FILE))?
             && (applied.state.cluster_uuid.is_empty() || applied.state.membership_id() == before.state.membership_id())
         {
             applied = before;
+            note_roles(&applied.state);
         }
         applied.state = Identity::read(folder)?.shown(&applied.state);
         if applied.state.cluster_uuid.is_empty() {
@@ -46,7 +54,12 @@ impl StoredMetadata {
                 reason: format!("[{}] has no cluster state: its node never joined a cluster", folder.display()),
             });
         }
-        Ok(Self { folder: folder.to_owned(), log, applied })
+        Ok(Self { folder: folder.to_owned(), log, applied, data_roles })
+    }
+
+    /// Whether a node is known to have had the data role when it was last a member.
+    pub fn had_data_role(&self, node: &NodeId) -> bool {
+        self.data_roles.get(node).is_some_and(|had| *had)
     }
 
     /// The last cluster state that the node knows.
