@@ -1,5 +1,6 @@
 //! Online reindex in one cluster.
 
+mod queues;
 mod replicated;
 
 use crate::NODE;

@@ -1,15 +1,18 @@
-//! The requests of clients.
+//! The requests of clients. Each takes an index, or a pattern, an alias or a data stream.
 
-use crate::{plan, submit};
+use crate::plan::{self, SAMPLE_DOCUMENTS};
+use crate::queue::{self, is_expression};
+use crate::submit;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_api::alter::{AlterList, AlterPlan, AlterRequest, AlterStatus, RefusedDocument, ThrottleRequest};
+use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_security::access::{self, Caller};
 use tandem_state::alter::{Alter, AlterStep, Refusal};
-use tandem_state::command::alter::{AlterChange, AlterCommand};
+use tandem_state::command::alter::{AlterChange, AlterCommand, QueueCommand};
 
 /// The permission to plan, start, throttle and cancel.
 pub const ALTER: &str = "indices:admin/alter";
@@ -25,7 +28,10 @@ const REFUSALS_SHOWN_MAX: usize = 100;
 /// No such index; a bad mapping or setting; a missing permission.
 #[tandem_common::boxed]
 pub async fn dry_run(services: &CcrServices, context: &Context, index: &str, request: &AlterRequest) -> Result<AlterPlan> {
-    Ok(plan::make(services, context, index, request).await?.0)
+    if is_expression(&services.cluster.state(), index) {
+        return queue::control::dry_run(services, context, index, request).await;
+    }
+    Ok(plan::make(services, context, index, request, SAMPLE_DOCUMENTS).await?.0)
 }
 
 /// Starts an online reindex.
@@ -34,16 +40,25 @@ pub async fn dry_run(services: &CcrServices, context: &Context, index: &str, req
 /// As [`dry_run`]; the plan has a blocker.
 #[tandem_common::boxed]
 pub async fn start(services: &CcrServices, context: &Context, index: &str, request: &AlterRequest) -> Result<AlterStatus> {
-    let (plan, command) = plan::make(services, context, index, request).await?;
-    if !plan.blockers.is_empty() {
-        return Err(Error::illegal_argument(format!("[{index}] cannot be altered: {}", plan.blockers.join("; "))));
+    if is_expression(&services.cluster.state(), index) {
+        return queue::control::start(services, context, index, request).await;
     }
-    submit(services, context, command).await?;
+    let (plan, start) = plan::make(services, context, index, request, SAMPLE_DOCUMENTS).await?;
+    refuse_blocked(&plan)?;
+    submit(services, context, AlterCommand::Start(start)).await?;
     context.warnings.extend(plan.warnings);
     status(services, context, index)
 }
 
-/// Limits the rate of the copy, or removes the limit. `max_hold` sets how long an attempt to switch may hold writes.
+pub(crate) fn refuse_blocked(plan: &AlterPlan) -> Result<()> {
+    if plan.blockers.is_empty() {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!("[{}] cannot be altered: {}", plan.index, plan.blockers.join("; "))))
+}
+
+/// Limits the rate of the copy, or removes the limit. Without a `request` the rate stays. `max_hold` sets how long an attempt to switch may
+/// hold writes.
 ///
 /// # Errors
 /// The index is not being altered; the rate is zero.
@@ -52,14 +67,21 @@ pub async fn throttle(
     services: &CcrServices,
     context: &Context,
     index: &str,
-    request: ThrottleRequest,
+    request: Option<ThrottleRequest>,
     max_hold: Option<Duration>,
 ) -> Result<AlterStatus> {
-    check_rate(request.documents_per_second)?;
+    check_rate(request.and_then(|request| request.documents_per_second))?;
     if max_hold.is_some_and(|hold| hold.is_zero() || hold > HOLD_MAX) {
         return Err(Error::illegal_argument(format!("[max_hold] must be above [0] and at most [{}s]", HOLD_MAX.as_secs())));
     }
-    change(services, context, index, AlterChange::Throttle(request.documents_per_second, max_hold)).await
+
+    let rate_or = |present| request.map_or(present, |request| request.documents_per_second);
+    if is_expression(&services.cluster.state(), index) {
+        let rate = rate_or(queue::control::find(services, context, index, ALTER)?.documents_per_second);
+        return queue::control::change(services, context, index, QueueCommand::Throttle(rate, max_hold)).await;
+    }
+    let rate = rate_or(find(services, index)?.options.documents_per_second);
+    change(services, context, index, AlterChange::Throttle(rate, max_hold)).await
 }
 
 /// Gives a run up.
@@ -68,6 +90,9 @@ pub async fn throttle(
 /// The index is not being altered.
 #[tandem_common::boxed]
 pub async fn cancel(services: &CcrServices, context: &Context, index: &str) -> Result<AlterStatus> {
+    if is_expression(&services.cluster.state(), index) {
+        return queue::control::change(services, context, index, QueueCommand::Cancel).await;
+    }
     change(services, context, index, AlterChange::Cancel).await
 }
 
@@ -92,8 +117,10 @@ fn find(services: &CcrServices, index: &str) -> Result<Arc<Alter>> {
 /// Returns the runs on the indices that the caller may monitor.
 pub fn list(services: &CcrServices, context: &Context) -> AlterList {
     let state = services.cluster.state();
-    let visible = state.alters.keys().filter(|index| access::allows_index(&services.access, context, &[MONITOR], index));
-    AlterList { alters: visible.filter_map(|index| status(services, context, index).ok()).collect() }
+    let is_visible = |name: &&String| access::allows_index(&services.access, context, &[MONITOR], name);
+    let queues = state.alter_queues.keys().filter(is_visible).map(|name| queue::control::status(services, context, name));
+    let runs = state.alters.keys().filter(is_visible).map(|index| run_status(services, context, index));
+    AlterList { alters: queues.chain(runs).filter_map(Result::ok).collect() }
 }
 
 /// Returns the running or last run on an index.
@@ -101,6 +128,13 @@ pub fn list(services: &CcrServices, context: &Context) -> AlterList {
 /// # Errors
 /// There is none.
 pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<AlterStatus> {
+    if is_expression(&services.cluster.state(), index) {
+        return queue::control::status(services, context, index);
+    }
+    run_status(services, context, index)
+}
+
+pub(crate) fn run_status(services: &CcrServices, context: &Context, index: &str) -> Result<AlterStatus> {
     let alter = find(services, index)?;
     let cluster = services.cluster.state();
     let state = match (alter.step, &alter.failure) {
@@ -125,6 +159,7 @@ pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<
         state: state.to_owned(),
         step: alter.is_running().then(|| step.to_owned()),
         waiting_for: (!alter.detail.is_empty()).then(|| alter.detail.clone()),
+        waiting_seconds: waiting_seconds(alter.waiting_since_millis),
         reason: alter.failure.clone(),
         started_at: iso_time(alter.started_millis),
         ended_at: alter.ended_millis.map(iso_time),
@@ -137,7 +172,12 @@ pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<
         switch_attempts: alter.switch_attempts,
         old_index_id: old.map(|_| alter.source.to_string()),
         old_index_expires_at: old.and_then(|old| cluster.expiry_of(old.at_millis)).map(iso_time),
+        queue: None,
     })
+}
+
+pub(crate) fn waiting_seconds(since_millis: Option<i64>) -> Option<u64> {
+    since_millis.map(|since| clock::wall_since(since).as_secs())
 }
 
 /// Whether the caller may see every document and field. A refusal quotes ids and values.

@@ -1,7 +1,7 @@
 //! Online reindex: copies an index into a new shape while it takes writes, and switches in one step.
 //!
 //! - *What it is*: the requests in [`control`], their `plan`, and a workflow (`steps`) that feeds the changes of the old index (`copier`)
-//!   to the primaries of the new one (`sink`).
+//!   to the primaries of the new one (`sink`). A `queue` runs it for several indices in turn.
 //! - *Types to know*: [`tandem_state::alter::Alter`].
 //! - **Invariants**: the old index is never changed. Applying its feed again from any committed position gives the same new index. A batch
 //!   of an earlier attempt is never applied after one of a later attempt.
@@ -14,6 +14,7 @@ pub mod control;
 mod copier;
 mod plan;
 mod primaries;
+mod queue;
 mod shape;
 mod sink;
 mod steps;
@@ -34,6 +35,7 @@ pub const REQUESTS: &[&[Handler<CcrServices>]] = &[primaries::HANDLERS];
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
     tandem_failover::workflow::start(steps::AlterWorkflow(services.clone()));
+    tandem_failover::workflow::start(queue::driver::QueueWorkflow(services.clone()));
     cleanup::start(services);
 }
 

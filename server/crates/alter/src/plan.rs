@@ -22,29 +22,23 @@ use tandem_state::allocation::watermarks::Watermarks;
 use tandem_state::alter::{AlterOptions, AlterProgress};
 use tandem_state::command::alter::{AlterCommand, StartAlter};
 use tandem_state::command::{Command, CreateIndex};
-use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexState, index_names, resolve};
+use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexState, resolve};
 
 const DEFAULT_MAX_HOLD: Duration = Duration::from_millis(300);
-const SAMPLE_DOCUMENTS: usize = 1_000;
+pub(crate) const SAMPLE_DOCUMENTS: usize = 1_000;
 pub(crate) const WEAKENS_RULES: &str = "a role or token has a document rule, a field rule or a mask on the index, which the new mapping, analysis or \
     pipeline could weaken. An administrator can check them, and start with [accept_access_changes]";
 
-/// Returns the plan, and the command that starts it.
+/// Returns the plan, and the command that starts it. It tries about `sample_documents` of the documents.
 #[tandem_common::boxed]
 pub(crate) async fn make(
     services: &CcrServices,
     context: &Context,
     name: &str,
     request: &AlterRequest,
-) -> Result<(AlterPlan, AlterCommand)> {
+    sample_documents: usize,
+) -> Result<(AlterPlan, Box<StartAlter>)> {
     let state = services.cluster.state();
-    if !state.indices.contains_key(name) && (index_names::exists(&state, name) || name.contains(['*', ','])) {
-        let example = match state.alias(name).as_slice() {
-            [only] if access::sees(&services.access, context, &only.name) => format!(", such as [{}]", only.name),
-            _ => String::new(),
-        };
-        return Err(Error::illegal_argument(format!("[{name}] is an alias, a data stream or a pattern; name one index{example}")));
-    }
     let old = state.indices.get(name).filter(|index| !index.is_staged()).ok_or_else(|| Error::IndexNotFound { index: name.to_owned() })?;
     require_permissions(services, context, name, request)?;
     check_rate(request.documents_per_second)?;
@@ -72,7 +66,7 @@ pub(crate) async fn make(
     if plan.blockers.is_empty() {
         check_followers(services, context, old, &mut plan).await?;
         check_disks(services, context, old, &new, &mut plan).await?;
-        try_sample(services, context, old, &new, request, &mut plan).await?;
+        try_sample(services, context, (old, &new), request, sample_documents, &mut plan).await?;
     }
     if options.may_weaken_rules && shape::has_access_rules(&state, old) {
         plan.blockers.push(WEAKENS_RULES.to_owned());
@@ -85,16 +79,16 @@ pub(crate) async fn make(
         plan.warnings.extend(filtered.map(|(alias, _)| format!("the filter of alias [{alias}] may match other documents afterwards")));
     }
     let progress = AlterProgress { mapping_version: old.mapping.version, documents: plan.documents, ..AlterProgress::default() };
-    let start = StartAlter { source: old.uuid.clone(), settings_version: old.settings_version, target: new, options, progress };
-    let command = AlterCommand::Start(Box::new(start));
+    let start = Box::new(StartAlter { source: old.uuid.clone(), settings_version: old.settings_version, target: new, options, progress });
     if state.is_leader_index(old) {
         // The shard limit, and whatever else the command checks.
-        plan.blockers.extend(Command::Alter(Box::new(command.clone())).preview(&state).err().map(|error| error.to_string()));
+        let command = Command::Alter(Box::new(AlterCommand::Start(start.clone())));
+        plan.blockers.extend(command.preview(&state).err().map(|error| error.to_string()));
     }
-    Ok((plan, command))
+    Ok((plan, start))
 }
 
-fn require_permissions(services: &CcrServices, context: &Context, name: &str, request: &AlterRequest) -> Result<()> {
+pub(crate) fn require_permissions(services: &CcrServices, context: &Context, name: &str, request: &AlterRequest) -> Result<()> {
     let mut actions = vec!["indices:admin/mapping/put", "indices:admin/settings/update", SEARCH];
     if request.pipeline.is_some() {
         actions.push("indices:data/write/index");
@@ -109,6 +103,10 @@ fn require_permissions(services: &CcrServices, context: &Context, name: &str, re
     Ok(())
 }
 
+pub(crate) fn is_system(index: &IndexMetadata) -> bool {
+    index.backed_stream().unwrap_or(&index.name).starts_with('.')
+}
+
 fn keeps_source(mapping: &Mapping) -> bool {
     matches!(mapping.source_patterns(), ([], [])) && mapping.source_enabled()
 }
@@ -121,7 +119,7 @@ fn blockers(state: &ClusterState, old: &IndexMetadata, new: &CreateIndex) -> Vec
     let peer = state.group_of_leader(old).filter(|group| group.options.synchronous).map(|group| &group.peer.uuid);
     let rules = [
         (old.state == IndexState::Close, "the index is closed"),
-        (old.backed_stream().unwrap_or(&old.name).starts_with('.'), "it is a system index"),
+        (is_system(old), "it is a system index"),
         (old.is_branch(), "the index belongs to a drill"),
         (!(0..old.number_of_shards()).all(|shard| state.is_primary_started(&old.uuid, shard)), "a primary shard is not active"),
         (!keeps_source(&old.mapping), "the index does not keep the whole [_source]"),
@@ -231,13 +229,13 @@ async fn check_disks(
 async fn try_sample(
     services: &CcrServices,
     context: &Context,
-    old: &IndexMetadata,
-    new: &CreateIndex,
+    (old, new): (&IndexMetadata, &CreateIndex),
     request: &AlterRequest,
+    documents: usize,
     plan: &mut AlterPlan,
 ) -> Result<()> {
     audit::index_read(&services.cluster.state(), context, context.action.0, &old.name);
-    let count = SAMPLE_DOCUMENTS.div_ceil(old.shards.len());
+    let count = documents.div_ceil(old.shards.len());
     let sample = ask_primaries(services, context, old, |uuid, shard| GetSample(uuid, shard, count)).await?.concat();
     plan.sampled = sample.len() as u64;
     if plan.shards_before > 1 && plan.shards_after != plan.shards_before && sample.iter().any(|document| document.routing.is_some()) {

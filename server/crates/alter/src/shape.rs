@@ -22,12 +22,18 @@ fn is_copied(key: &str) -> bool {
     !key.starts_with(BLOCKS_PREFIX) && scope_of(key) != Some(SettingScope::IndexPrivate)
 }
 
-/// Returns the command that creates the staged index.
-pub(crate) fn new_index(state: &ClusterState, old: &IndexMetadata, request: &AlterRequest) -> Result<CreateIndex> {
+/// Returns the settings that a request changes.
+pub(crate) fn asked_settings(request: &AlterRequest) -> Result<Settings> {
     let mut asked = Settings::from_json(&Value::Object(request.settings.clone().unwrap_or_default()))?.with_index_prefix();
     if let Some(shards) = request.shards {
         asked.set(NUMBER_OF_SHARDS.key, shards.to_string());
     }
+    Ok(asked)
+}
+
+/// Returns the command that creates the staged index.
+pub(crate) fn new_index(state: &ClusterState, old: &IndexMetadata, request: &AlterRequest) -> Result<CreateIndex> {
+    let asked = asked_settings(request)?;
     let copied: Settings =
         old.settings.iter().filter(|(key, _)| is_copied(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect();
     let mut settings = copied.clone();
@@ -99,7 +105,11 @@ pub(crate) fn parts(mapping: Value) -> BTreeMap<String, Value> {
     let mut parts = BTreeMap::new();
     let mut pending = vec![(String::new(), mapping)];
     while let Some((path, definition)) = pending.pop() {
-        let Value::Object(mut definition) = definition else { continue };
+        let Value::Object(mut definition) = definition else {
+            // A request removes a field by `null`.
+            parts.extend(path.strip_prefix('.').map(|path| (format!("field [{path}]"), definition)));
+            continue;
+        };
         if let Some(Value::Object(fields)) = definition.remove(PROPERTIES) {
             pending.extend(fields.into_iter().map(|(name, field)| (format!("{path}.{name}"), field)));
         }
@@ -113,6 +123,18 @@ pub(crate) fn parts(mapping: Value) -> BTreeMap<String, Value> {
 
 /// Returns a sentence for each difference.
 pub(crate) fn changes(old: &IndexMetadata, new: &CreateIndex) -> Vec<String> {
+    let mut changes = changed_definitions(old, new);
+    if old.mapping.token_rule() != new.mapping.token_rule() {
+        changes.push("text gets the tokens of this release".to_owned());
+    }
+    if !old.mapping.compact_vectors() && new.mapping.compact_vectors() {
+        changes.push("vectors get the format of this release".to_owned());
+    }
+    changes
+}
+
+/// Returns a sentence for each difference in the mapping and the settings.
+pub(crate) fn changed_definitions(old: &IndexMetadata, new: &CreateIndex) -> Vec<String> {
     let mut before = parts(old.mapping.to_json());
     let mut after = parts(new.mapping.to_json());
     for (parts, settings) in [(&mut before, &*old.settings), (&mut after, &new.settings)] {
@@ -127,12 +149,6 @@ pub(crate) fn changes(old: &IndexMetadata, new: &CreateIndex) -> Vec<String> {
         }
     }
     changes.extend(before.keys().map(|label| format!("{label} is removed")));
-    if old.mapping.token_rule() != new.mapping.token_rule() {
-        changes.push("text gets the tokens of this release".to_owned());
-    }
-    if !old.mapping.compact_vectors() && new.mapping.compact_vectors() {
-        changes.push("vectors get the format of this release".to_owned());
-    }
     changes
 }
 

@@ -7,6 +7,9 @@ use tandem_macros::response;
 /// The value of [`AlterStatus::waiting_for`] while the latest writes are copied.
 pub const CATCHING_UP: &str = "the new index is catching up with the writes";
 
+/// The value of [`SkippedIndex::reason`] for an index that is as the request wants it.
+pub const NEEDS_NO_CHANGE: &str = "it needs no change";
+
 /// The body of `POST /{index}/_alter`. An empty one rebuilds the index as it is.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -52,6 +55,31 @@ pub struct AlterPlan {
     /// Why it cannot start.
     pub blockers: Vec<String>,
     pub warnings: Vec<String>,
+    /// For a pattern, an alias or a data stream: the plan of each index that changes, in the order of their turns. The counts above are
+    /// their sums.
+    pub indices: Option<Vec<AlterPlan>>,
+    /// The other indices that it names.
+    pub skipped: Option<Vec<SkippedIndex>>,
+}
+
+/// An index that an alter of several leaves as it is.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct SkippedIndex {
+    pub index: String,
+    pub reason: String,
+}
+
+/// How far an alter of several indices has come.
+#[response]
+#[derive(Clone, Debug, Default, Deserialize)]
+pub struct QueueStatus {
+    /// The index that is being altered. The step and the counts of the status are its own.
+    pub current: Option<String>,
+    pub altered: Vec<String>,
+    pub skipped: Vec<SkippedIndex>,
+    /// The indices whose turn has not come, the next one first.
+    pub pending: Vec<String>,
 }
 
 /// A document that holds back the switch.
@@ -67,7 +95,7 @@ pub struct RefusedDocument {
 #[response]
 #[derive(Clone, Debug, Default, Deserialize)]
 pub struct AlterStatus {
-    /// The UUID of the new index.
+    /// The UUID of the new index, or the id of an alter of several.
     pub id: String,
     pub index: String,
     /// `running`, `done`, `cancelled` or `failed`.
@@ -75,6 +103,8 @@ pub struct AlterStatus {
     /// While it runs: `prepare`, `copy`, `verify`, `switch` or `retreat`.
     pub step: Option<String>,
     pub waiting_for: Option<String>,
+    /// How long the step has waited, for that or another cause.
+    pub waiting_seconds: Option<u64>,
     /// Why it has failed.
     pub reason: Option<String>,
     pub started_at: String,
@@ -94,6 +124,8 @@ pub struct AlterStatus {
     /// The id of the old index among the deleted indices, while it is kept.
     pub old_index_id: Option<String>,
     pub old_index_expires_at: Option<String>,
+    /// Set for a pattern, an alias or a data stream.
+    pub queue: Option<QueueStatus>,
 }
 
 /// The response of `GET /_alter`.

@@ -18,6 +18,7 @@ const EXAMPLES: &[&str] = &[
     "tandem export orders orders.ndjson",
     "tandem alter orders --mapping mapping.json --dry-run",
     "tandem alter orders --shards 4 --rate 5000",
+    "tandem alter 'logs-*' --mapping mapping.json",
     "tandem alter orders --status",
     "tandem alter orders --throttle none",
     "tandem protect east west --witness witness --without-standby continue",

@@ -146,3 +146,7 @@ pub const ORDERED_RESTORE: u32 = 13;
 pub const OVERRIDES_BY_CLUSTER: u32 = 13;
 /// The cluster state holds the usage of disks and the sizes of shards, and the default watermarks grow with a node's data.
 pub const DISK_USAGE: u32 = 13;
+/// The preflight check of the keys of token issuers.
+pub const SIGN_IN_KEYS: u32 = 13;
+/// An online reindex of several indices, one after the other, and the time since which one waits.
+pub const ALTER_QUEUES: u32 = 13;

@@ -237,10 +237,15 @@ fn only_an_alter_that_waits_is_named() {
         AlterStatus { waiting_for: Some(CATCHING_UP.to_owned()), ..alter("busy", "running") },
         AlterStatus { refused_count: 2, ..alter("shop", "running") },
         AlterStatus { waiting_for: Some("a snapshot runs".to_owned()), ..alter("logs", "running") },
+        AlterStatus { waiting_for: Some("a snapshot runs".to_owned()), waiting_seconds: Some(300), ..alter("long", "running") },
+        AlterStatus { waiting_for: Some(CATCHING_UP.to_owned()), waiting_seconds: Some(300), ..alter("large", "running") },
+        AlterStatus { waiting_for: Some(CATCHING_UP.to_owned()), waiting_seconds: Some(3_600), ..alter("swamped", "running") },
         AlterStatus { refused_count: 2, ..alter("ended", "cancelled") },
     ];
-    let expected: [&[&str]; 2] = [
+    let expected: [&[&str]; 4] = [
         &["warning alter_waiting", "[shop]", "refuses 2 documents", "tandem alter shop --status"],
+        &["warning alter_waiting", "[long] has been stuck for 5 minutes: a snapshot runs"],
+        &["warning alter_waiting", "[swamped] has been stuck for 60 minutes"],
         &["note alter_waiting", "[logs]", "a snapshot runs"],
     ];
     assert_finds(&Facts { alters, ..Facts::default() }, &expected);

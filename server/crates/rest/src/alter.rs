@@ -6,7 +6,7 @@ use crate::replication::request::typed_body;
 use crate::{App, Call};
 use http::Method;
 use tandem_alter::control::{self, ALTER, MONITOR};
-use tandem_api::alter::{AlterList, AlterPlan, AlterStatus};
+use tandem_api::alter::{AlterList, AlterPlan, AlterStatus, ThrottleRequest};
 use tandem_common::{Action, Result};
 
 /// Returns the routes of this module.
@@ -42,9 +42,11 @@ async fn status(app: App, call: Call) -> Result<Json<AlterStatus>> {
 }
 
 async fn throttle(app: App, call: Call) -> Result<Json<AlterStatus>> {
-    Json::ok(
-        &control::throttle(&app.services, &call.context, call.value("index"), typed_body(&call)?, call.params.time("max_hold")?).await?,
-    )
+    let max_hold = call.params.time("max_hold")?;
+    let request: ThrottleRequest = typed_body(&call)?;
+    // A request for a longer hold that does not name the rate leaves it as it is.
+    let sets_rate = max_hold.is_none() || call.json()?.is_some_and(|body| body.get("documents_per_second").is_some());
+    Json::ok(&control::throttle(&app.services, &call.context, call.value("index"), sets_rate.then_some(request), max_hold).await?)
 }
 
 async fn cancel(app: App, call: Call) -> Result<Json<AlterStatus>> {

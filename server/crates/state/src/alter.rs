@@ -33,6 +33,9 @@ pub struct Alter {
     pub progress: AlterProgress,
     /// What the step waits for.
     pub detail: String,
+    /// Since when the step has waited for one thing or another, in epoch milliseconds. From feature level 13 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting_since_millis: Option<i64>,
     /// Whether the writes of the old index wait for the switch.
     pub holds_writes: bool,
     /// How often they have.

@@ -10,6 +10,7 @@
 
 pub mod allocation;
 pub mod alter;
+pub mod alter_queue;
 pub mod archive;
 pub mod archive_place;
 pub mod archive_restores;
@@ -75,7 +76,7 @@ pub use replication::{
     DeltaOutcome, FilledFrom, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, ShardDelta, UseRoles,
 };
 pub use routing::{AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
-pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, Templates};
+pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, TemplateSource, Templates};
 
 use serde::{Deserialize, Serialize};
 use shared_map::SharedMap;
@@ -187,6 +188,9 @@ pub struct ClusterState {
     /// The running or last online reindex of each index, by its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub alters: BTreeMap<String, Arc<alter::Alter>>,
+    /// The online reindexes of several indices, by the expression that named them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub alter_queues: BTreeMap<String, Arc<alter_queue::AlterQueue>>,
     /// Index, component and legacy templates.
     #[serde(default)]
     pub templates: Arc<Templates>,

@@ -105,6 +105,19 @@ pub struct Layers {
     pub legacy: bool,
 }
 
+/// What one template contributes to an index.
+#[derive(Clone, Copy, Debug)]
+pub struct TemplateSource<'t> {
+    /// Its kind, in words.
+    pub kind: &'static str,
+    /// Its name.
+    pub name: &'t str,
+    /// Flat `index.…` keys.
+    pub settings: Option<&'t Settings>,
+    /// The mappings as they were sent.
+    pub mappings: Option<&'t Value>,
+}
+
 impl IndexTemplate {
     /// Returns its priority, or zero if it has none.
     pub fn priority_or_zero(&self) -> i64 {
@@ -173,6 +186,33 @@ impl Templates {
             layers.aliases.extend(template.aliases.clone());
         }
         layers
+    }
+
+    /// Returns the templates that [`Self::layers`] merges, each on its own, and the one that overrides all others first.
+    pub fn sources(&self, index: &str, hidden: bool) -> Vec<TemplateSource<'_>> {
+        let Some((name, template)) = self.composable_for(index, hidden) else {
+            let mut matching: Vec<_> =
+                self.legacy.iter().filter(|(_, template)| applies(&template.index_patterns, index, hidden)).collect();
+            matching.sort_by_key(|(_, template)| template.order);
+            let sources = matching.into_iter().rev().map(|(name, template)| TemplateSource {
+                kind: "legacy template",
+                name,
+                settings: Some(&template.settings),
+                mappings: Some(&template.mappings),
+            });
+            return sources.collect();
+        };
+
+        let components = template.components().iter().rev().filter_map(|name| self.components.get_key_value(name));
+        let components = components.map(|(name, component)| ("component template", name, Some(&component.template)));
+        let sources = [("index template", name, template.template.as_ref())].into_iter().chain(components);
+        let sources = sources.map(|(kind, name, parts)| TemplateSource {
+            kind,
+            name,
+            settings: parts.and_then(|parts| parts.settings.as_ref()),
+            mappings: parts.and_then(|parts| parts.mappings.as_ref()),
+        });
+        sources.collect()
     }
 
     /// Returns the name of a template that gives a new index this alias.

@@ -3,6 +3,7 @@
 
 mod file;
 mod pages;
+mod queue_pages;
 
 use crate::api::{Api, segment};
 use crate::interruption::Interruption;
@@ -23,7 +24,7 @@ const CONTROL_HEADING: &str = "An alter that has started";
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
-    /// The index; without options it is rebuilt with today's tokens and vector format
+    /// The index, or a pattern, an alias or a data stream; without options it is rebuilt with today's tokens and vector format
     #[arg(value_parser = parse_name, required_unless_present = "status")]
     index: Option<String>,
     #[command(flatten)]
@@ -142,8 +143,13 @@ impl AlterCommand {
             self.output.tell(&pages::subject(&planned));
             return Err(Error::illegal_argument(format!("nothing was changed: {}", pages::with_options(&planned.blockers.join("; ")))));
         }
+        if planned.indices.as_ref().is_some_and(Vec::is_empty) && planned.blockers.is_empty() {
+            self.output.print(&planned, &queue_pages::nothing_to_do(&planned));
+            return Ok(ExitCode::SUCCESS);
+        }
         if !consent.is_given(&pages::plan(&planned), self.output)? {
-            return Ok(trouble_if(!planned.blockers.is_empty() || !planned.refused.is_empty()));
+            let has_refusals = planned.indices.iter().flatten().chain([&planned]).any(|plan| !plan.refused.is_empty());
+            return Ok(trouble_if(!planned.blockers.is_empty() || has_refusals));
         }
         let status: AlterStatus = self.api.request("POST", &self.path, Some(&body)).await?;
         if options.no_wait {

@@ -1,5 +1,6 @@
 //! The plan and the status of an alter, as text.
 
+use super::queue_pages;
 use crate::api::Api;
 use crate::output::{Page, Tone, to_json};
 use crate::plan::Plan;
@@ -16,6 +17,9 @@ const STEPS: [&str; 4] = [
 
 /// Describes the index, what changes, and the sample.
 pub(super) fn subject(planned: &AlterPlan) -> Page {
+    if let Some(indices) = &planned.indices {
+        return queue_pages::subject(planned, indices);
+    }
     let mut page = Page::default();
     let documents = counted(planned.documents, "document");
     let shards = counted(u64::from(planned.shards_before), "shard");
@@ -35,7 +39,8 @@ pub(super) fn plan(planned: &AlterPlan) -> Plan {
     let mut plan = Plan { subject: subject(planned), fields: to_json(planned), steps: Vec::new(), warnings };
     plan.subject.gap();
     if planned.blockers.is_empty() {
-        plan.steps = STEPS.map(str::to_owned).into();
+        let turns = planned.indices.as_ref().map(|_| "Take the indices one at a time, in this order. For each of them:");
+        plan.steps = turns.into_iter().chain(STEPS).map(str::to_owned).collect();
     }
     for blocker in &planned.blockers {
         plan.subject.toned(Tone::Bad, &format!("It cannot start: {}", with_options(blocker)));
@@ -58,9 +63,10 @@ pub(super) fn activity(status: &AlterStatus) -> String {
         Some("retreat") => "dropping the copy",
         other => other.unwrap_or(&status.state),
     };
+    let step = status.queue.as_ref().and_then(queue_pages::turn).map_or_else(|| step.to_owned(), |turn| format!("{step} {turn}"));
     match status.waiting_for.as_ref().or(status.reason.as_ref()) {
         Some(detail) => format!("{step} ({})", with_options(detail)),
-        None => step.to_owned(),
+        None => step,
     }
 }
 
@@ -68,17 +74,25 @@ pub(super) fn status(api: &Api, status: &AlterStatus) -> Page {
     let mut page = Page::default();
     let index = &status.index;
     let changes = counted(status.changes_applied, "change");
-    match status.state.as_str() {
-        "running" => {
+    match (status.state.as_str(), &status.queue) {
+        ("running", queue) => {
             page.line(&format!("{index}: {}", activity(status)));
-            page.line(&format!("{} of {} copied, {changes} applied", grouped(status.copied), counted(status.documents, "document")));
+            if status.step.is_some() {
+                page.line(&format!("{} of {} copied, {changes} applied", grouped(status.copied), counted(status.documents, "document")));
+            }
+            if let Some(queue) = queue {
+                queue_pages::add_counts(&mut page, queue);
+            }
             if let Some(rate) = status.documents_per_second {
                 page.line(&format!("Throttled to {} a second", counted(u64::from(rate), "document")));
             }
             add_refusals(&mut page, status);
             page.line(&format!("To follow it: {}", api.command(&format!("alter {} --wait", quoted(index)))));
         }
-        "done" => page.toned(Tone::Good, &format!("{index} is altered: {} copied, {changes} applied", counted(status.copied, "document"))),
+        (_, Some(queue)) => queue_pages::add_outcome(&mut page, api, status, queue),
+        ("done", None) => {
+            page.toned(Tone::Good, &format!("{index} is altered: {} copied, {changes} applied", counted(status.copied, "document")))
+        }
         _ => {
             page.toned(tone(status), &format!("{index} was not altered: {}", activity(status)));
             add_documents(&mut page, &status.refused);
@@ -111,19 +125,21 @@ pub(super) fn list(alters: &[AlterStatus]) -> Page {
 pub(super) fn add_refusals(page: &mut Page, status: &AlterStatus) {
     if status.refused_count > 0 {
         let documents = counted(status.refused_count, "refused document");
-        page.toned(Tone::Warning, &format!("! The switch waits until you update or delete {documents}."));
+        let current = status.queue.as_ref().and_then(|queue| queue.current.as_ref());
+        let place = current.map(|index| format!(" in {index}")).unwrap_or_default();
+        page.toned(Tone::Warning, &format!("! The switch waits until you update or delete {documents}{place}."));
         add_documents(page, &status.refused);
         page.gap();
     }
 }
 
-fn add_documents(page: &mut Page, documents: &[RefusedDocument]) {
+pub(super) fn add_documents(page: &mut Page, documents: &[RefusedDocument]) {
     let row = |refused: &RefusedDocument| {
         (Tone::Plain, vec![refused.id.clone(), refused.routing.clone().unwrap_or_default(), refused.reason.clone()])
     };
     page.table(&["ID", "ROUTING", "REFUSED BECAUSE"], &documents.iter().map(row).collect::<Vec<_>>());
 }
 
-fn tone(status: &AlterStatus) -> Tone {
+pub(super) fn tone(status: &AlterStatus) -> Tone {
     if status.state == "failed" { Tone::Bad } else { Tone::Plain }
 }

@@ -1,5 +1,6 @@
 //! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
 
+use super::alter::AlterCommand;
 use super::groups::GroupCommand;
 use super::ingest::IngestCommand;
 use super::snapshots::SnapshotCommand;
@@ -51,6 +52,9 @@ impl Command {
         }
         if matches!(self, Command::Alter(_)) {
             state.require_feature_level(feature_level::ALTER, "online reindex")?;
+        }
+        if matches!(self, Command::Alter(command) if matches!(**command, AlterCommand::Queue(..))) {
+            state.require_feature_level(feature_level::ALTER_QUEUES, "an alter of several indices")?;
         }
         if matches!(self, Command::RecordByQuery(_)) {
             state.require_feature_level(feature_level::BY_QUERY_RECORDS, "the records of deletes and updates by query")?;

@@ -1,9 +1,11 @@
 //! The commands of an online reindex.
 
+mod queue;
 mod switch;
 #[cfg(test)]
 mod tests;
 
+pub use queue::{QueueCommand, Turn};
 pub(super) use switch::{follow_switch, take_final_name};
 
 use super::retired::retire;
@@ -16,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
-use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result};
+use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, feature_level};
 
 const RUNNING_MAX: usize = 8;
 const ENDED_MAX: usize = 50;
@@ -42,6 +44,8 @@ pub enum AlterCommand {
     DropAbandoned(IndexUuid),
     /// Closes the stores of an old index, which were kept open for its readers.
     CloseOld(IndexUuid),
+    /// Changes the alter of the indices that this expression names.
+    Queue(String, QueueCommand),
 }
 
 /// Starts an online reindex.
@@ -95,8 +99,12 @@ impl AlterCommand {
                 }
                 let mut alter = Alter::clone(alter);
                 change.apply(&mut changed, facts, &mut alter)?;
+                if !alter.is_running() {
+                    queue::note_end(&mut changed, facts, &alter);
+                }
                 changed.alters.insert(name.clone(), Arc::new(alter));
             }
+            Self::Queue(name, command) => command.apply(&mut changed, facts, name)?,
             Self::DropAbandoned(uuid) if state.abandoned_copies().contains(&uuid) => {
                 retire(&mut changed, facts, (uuid, PrimaryTerm(0)), "", RetiredReason::Deleted)?;
             }
@@ -111,6 +119,7 @@ impl AlterCommand {
     pub(super) fn changed_indices(&self, state: &ClusterState) -> Vec<String> {
         let name = match self {
             Self::Start(start) => Some(&start.target.name),
+            Self::Queue(_, command) => command.new_index(),
             Self::Change { target, change: AlterChange::Switch(_), .. } => state.index_by_uuid(target).map(|index| &index.name),
             _ => None,
         };
@@ -148,6 +157,7 @@ impl StartAlter {
             step: AlterStep::Prepare,
             progress: self.progress.clone(),
             detail: String::new(),
+            waiting_since_millis: None,
             holds_writes: false,
             switch_attempts: 0,
             failure: None,
@@ -175,6 +185,8 @@ impl AlterChange {
                 next_revision(alter);
             }
             Self::Record(progress, step, detail) => {
+                let since = alter.waiting_since_millis.filter(|_| alter.step == *step).unwrap_or(facts.at_millis);
+                alter.waiting_since_millis = (!detail.is_empty() && state.feature_level >= feature_level::ALTER_QUEUES).then_some(since);
                 alter.progress = progress.clone();
                 alter.step = *step;
                 alter.detail.clone_from(detail);
@@ -220,6 +232,7 @@ fn retreat(alter: &mut Alter, failure: Option<String>) {
         alter.step = AlterStep::Retreat;
         alter.failure = failure;
         alter.detail.clear();
+        alter.waiting_since_millis = None;
         next_revision(alter);
     }
 }
@@ -229,6 +242,7 @@ fn end(alter: &mut Alter, facts: &Facts) {
     next_revision(alter);
     alter.ended_millis = Some(facts.at_millis);
     alter.detail.clear();
+    alter.waiting_since_millis = None;
     alter.options.mappings.clear();
     alter.source_settings = Arc::default();
     alter.histories.clear();

@@ -1,0 +1,91 @@
+//! An alter of a pattern, an alias or a data stream.
+
+use super::{LIMIT, get, send};
+use crate::NODE;
+use serde_json::{Value, json};
+use tandem_cluster_tests::process::{TestNode, eventually_seen};
+
+fn typed(kind: &str) -> Value {
+    json!({"properties": {"status": {"type": kind}}})
+}
+
+fn add_index(node: &TestNode, name: &str, kind: &str, aliases: Value) {
+    send(node, 200, "PUT", &format!("/{name}"), json!({"mappings": typed(kind), "aliases": aliases}));
+    node.bulk(name, &"{\"index\":{}}\n{\"status\":200}\n".repeat(20)).unwrap();
+}
+
+fn type_in(node: &TestNode, index: &str) -> Value {
+    get(node, &format!("/{index}/_mapping"))[index]["mappings"]["properties"]["status"]["type"].clone()
+}
+
+fn status_when(node: &TestNode, name: &str, holds: impl Fn(&Value) -> bool) -> Value {
+    eventually_seen(LIMIT, "the alter has come so far", || get(node, &format!("/{name}/_alter")), holds)
+}
+
+fn finish(node: &TestNode, name: &str) -> Value {
+    node.client().json("POST", &format!("/{name}/_alter/_throttle?max_hold=5s"), Some(&json!({"documents_per_second": null}))).unwrap();
+    status_when(node, name, |status| status["state"] != "running")
+}
+
+#[test]
+#[ignore = "ci"]
+fn the_indices_of_a_pattern_are_altered_in_turn_through_a_restart() {
+    let mut node = TestNode::start(NODE, "alter-pattern");
+    add_index(&node, "logs-1", "long", json!({"logs": {"is_write_index": true}}));
+    for (name, kind) in [("logs-2", "long"), ("logs-3", "keyword"), ("logs-4", "long"), ("logs-5", "long")] {
+        add_index(&node, name, kind, json!({"logs": {}}));
+    }
+    send(&node, 200, "PUT", "/_component_template/fields", json!({"template": {"mappings": typed("long")}}));
+    send(&node, 200, "PUT", "/_index_template/logs", json!({"index_patterns": ["logs-*"], "composed_of": ["fields"]}));
+
+    let request = json!({"mappings": typed("keyword"), "documents_per_second": 1});
+    let plan = send(&node, 200, "POST", "/logs-*/_alter?dry_run=true", request.clone());
+    let order: Vec<&Value> = plan["indices"].as_array().unwrap().iter().map(|plan| &plan["index"]).collect();
+    assert_eq!(order, ["logs-1", "logs-5", "logs-4", "logs-2"]);
+    assert_eq!(plan["skipped"], json!([{"index": "logs-3", "reason": "it needs no change"}]));
+    assert!(plan["warnings"].to_string().contains("component template [fields] gives new indices field [status]"), "{plan}");
+
+    send(&node, 200, "POST", "/logs-*/_alter", request.clone());
+    send(&node, 400, "POST", "/logs-*/_alter", request);
+    status_when(&node, "logs-*", |status| status["queue"]["current"] == "logs-1");
+    assert_eq!(get(&node, "/_alter")["alters"].as_array().unwrap().len(), 2, "the queue, and one run");
+    for name in ["logs-*", "logs-1"] {
+        assert_eq!(node.must(200, "POST", &format!("/{name}/_alter/_throttle?max_hold=5s"), None)["documents_per_second"], 1);
+    }
+
+    // A new index of the same name is not the one that was planned.
+    node.must(200, "DELETE", "/logs-4", None);
+    node.must(200, "PUT", "/logs-4", None);
+    node.kill();
+    node.restart();
+    let status = finish(&node, "logs-*");
+    assert_eq!((&status["state"], &status["queue"]["altered"]), (&json!("done"), &json!(["logs-1", "logs-5", "logs-2"])), "{status}");
+    assert_eq!(["logs-1", "logs-2", "logs-4", "logs-5"].map(|index| type_in(&node, index)), ["keyword", "keyword", "long", "keyword"]);
+    node.must(200, "POST", "/logs/_refresh", None);
+    assert_eq!(get(&node, "/logs/_count?q=status:200")["count"], 80);
+}
+
+#[test]
+#[ignore = "ci"]
+fn the_alter_of_a_data_stream_is_cancelled_and_taken_up_again() {
+    let node = TestNode::start(NODE, "alter-stream");
+    let template = json!({"index_patterns": ["events"], "data_stream": {}, "template": {"mappings": typed("long")}});
+    send(&node, 200, "PUT", "/_index_template/events", template);
+    for is_last in [false, true] {
+        node.bulk("events", &"{\"create\":{}}\n{\"@timestamp\":1,\"status\":200}\n".repeat(20)).unwrap();
+        if !is_last {
+            node.must(200, "POST", "/events/_rollover", None);
+        }
+    }
+
+    send(&node, 200, "POST", "/events/_alter", json!({"mappings": typed("keyword"), "documents_per_second": 1}));
+    status_when(&node, "events", |status| status["queue"]["current"] == ".ds-events-000002");
+    node.must(200, "POST", "/events/_alter/_cancel", None);
+    let status = status_when(&node, "events", |status| status["state"] != "running");
+    assert_eq!((&status["state"], &status["queue"]["pending"]), (&json!("cancelled"), &json!([".ds-events-000001"])), "{status}");
+
+    send(&node, 200, "POST", "/events/_alter", json!({"mappings": typed("keyword")}));
+    assert_eq!(finish(&node, "events")["queue"]["altered"], json!([".ds-events-000002", ".ds-events-000001"]));
+    let again = send(&node, 200, "POST", "/events/_alter", json!({"mappings": typed("keyword")}));
+    assert_eq!((&again["state"], &again["queue"]["altered"]), (&json!("done"), &json!([])), "{again}");
+}

@@ -1,0 +1,144 @@
+//! The one plan of an alter of several indices.
+
+use super::{reason_to_skip, templates};
+use crate::control::{ALTER, check_rate};
+use crate::plan::{self, SAMPLE_DOCUMENTS, require_permissions};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_api::alter::{AlterPlan, AlterRequest, SkippedIndex};
+use tandem_common::{Context, Error, Result, feature_level, join_in_batches};
+use tandem_following::CcrServices;
+use tandem_security::access;
+use tandem_state::alter_queue::QueuedIndex;
+use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
+use tandem_state::{ClusterState, IndexMetadata, index_names};
+
+/// The names are kept in the cluster state, and each index is planned within the request.
+const INDICES_MAX: usize = 1_000;
+const PLANNED_AT_ONCE: usize = 8;
+/// The indices share one sample, but each has at least this many documents in it.
+const SAMPLE_DOCUMENTS_MIN: usize = 50;
+
+enum Planned {
+    Altered(AlterPlan),
+    Skipped(String),
+}
+
+/// Returns the plan, and the indices to alter in the order of their turns.
+#[tandem_common::boxed]
+pub(super) async fn make(
+    services: &CcrServices,
+    context: &Context,
+    expression: &str,
+    request: &AlterRequest,
+) -> Result<(AlterPlan, Vec<QueuedIndex>)> {
+    check_rate(request.documents_per_second)?;
+    let state = services.cluster.state();
+    let options = IndicesOptions { allow_no_indices: false, expand_closed: true, ..IndicesOptions::default() };
+    let names = IndexNames { names: expression.split(',').map(str::to_owned).collect(), options };
+    let names = access::cut(&services.access, context, &[ALTER], &names)?;
+    let indices = in_turn(&state, resolve::indices(&state, &names, Purpose::Metadata)?);
+    if indices.len() > INDICES_MAX {
+        let count = indices.len();
+        return Err(Error::illegal_argument(format!("[{expression}] names [{count}] indices; alter at most [{INDICES_MAX}] at a time")));
+    }
+    for index in &indices {
+        access::require_index(&services.access, context, &[ALTER], &index.name)?;
+        require_permissions(services, context, &index.name, request)?;
+    }
+
+    let sample_documents = (SAMPLE_DOCUMENTS / indices.len().max(1)).max(SAMPLE_DOCUMENTS_MIN);
+    let planning: Vec<_> = indices.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
+    let mut plans = Vec::new();
+    let mut skipped = Vec::new();
+    let mut queued = Vec::new();
+    for (index, planned) in indices.iter().zip(join_in_batches(PLANNED_AT_ONCE, planning).await) {
+        match planned? {
+            Planned::Skipped(reason) => skipped.push(SkippedIndex { index: index.name.clone(), reason }),
+            Planned::Altered(plan) => {
+                plans.push(plan);
+                queued.push(QueuedIndex { name: index.name.clone(), creation_date: index.creation_date });
+            }
+        }
+    }
+
+    let mut whole = summed_up(expression, plans, skipped);
+    whole.warnings.extend(templates::warnings(&state, &indices, request)?);
+    if let Err(error) = state.require_feature_level(feature_level::ALTER_QUEUES, "an alter of several indices") {
+        whole.blockers.push(error.to_string());
+    }
+    if state.alter_queues.get(expression).is_some_and(|queue| queue.is_running()) {
+        whole.blockers = vec![format!("[{expression}] is being altered already")];
+    }
+    Ok((whole, queued))
+}
+
+#[tandem_common::boxed]
+async fn plan_one(
+    services: &CcrServices,
+    context: &Context,
+    index: &IndexMetadata,
+    request: &AlterRequest,
+    sample_documents: usize,
+) -> Result<Planned> {
+    let planned = match reason_to_skip(services, context, index, request).await {
+        Ok(Some(reason)) => return Ok(Planned::Skipped(reason)),
+        Ok(None) => plan::make(services, context, &index.name, request, sample_documents).await,
+        Err(error) => Err(error),
+    };
+    match planned {
+        Ok((plan, _)) => Ok(Planned::Altered(plan)),
+        Err(Error::IndexNotFound { .. }) => Ok(Planned::Skipped("it was deleted".to_owned())),
+        // The request may fit some of the indices, as when only they have an analyzer. The plan names the others.
+        Err(error) if error.status() == 400 => {
+            Ok(Planned::Altered(AlterPlan { index: index.name.clone(), blockers: vec![error.to_string()], ..AlterPlan::default() }))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Puts the write indices first, so that new documents get the new types soon. The others follow, the newest first. Pure.
+fn in_turn(state: &ClusterState, mut indices: Vec<Arc<IndexMetadata>>) -> Vec<Arc<IndexMetadata>> {
+    let groups: BTreeSet<&str> =
+        indices.iter().flat_map(|index| index.aliases.keys().map(String::as_str).chain(index.backed_stream())).collect();
+    let written: BTreeSet<String> =
+        groups.into_iter().filter_map(|name| index_names::write_index(state, name).ok()).map(|index| index.name.clone()).collect();
+    indices.sort_by_cached_key(|index| Reverse((written.contains(&index.name), index.creation_date, index.name.clone())));
+    indices
+}
+
+/// Returns the plan of all indices. A sentence that several of them share stands once. Pure.
+fn summed_up(expression: &str, plans: Vec<AlterPlan>, skipped: Vec<SkippedIndex>) -> AlterPlan {
+    let with_indices = |sentences: fn(&AlterPlan) -> &Vec<String>| -> Vec<String> {
+        let mut found: Vec<(&String, Vec<&str>)> = Vec::new();
+        for plan in &plans {
+            for sentence in sentences(plan) {
+                match found.iter_mut().find(|(known, _)| *known == sentence) {
+                    Some((_, indices)) => indices.push(&plan.index),
+                    None => found.push((sentence, vec![&plan.index])),
+                }
+            }
+        }
+        let shown = found.into_iter().map(|(sentence, indices)| match indices.as_slice() {
+            [only] => format!("[{only}]: {sentence}"),
+            several => format!("[{}] and {} more: {sentence}", several[0], several.len() - 1),
+        });
+        shown.collect()
+    };
+
+    AlterPlan {
+        index: expression.to_owned(),
+        documents: plans.iter().map(|plan| plan.documents).sum(),
+        size_in_bytes: plans.iter().map(|plan| plan.size_in_bytes).sum(),
+        shards_before: plans.iter().map(|plan| plan.shards_before).sum(),
+        shards_after: plans.iter().map(|plan| plan.shards_after).sum(),
+        changes: with_indices(|plan| &plan.changes),
+        sampled: plans.iter().map(|plan| plan.sampled).sum(),
+        refused: Vec::new(),
+        blockers: with_indices(|plan| &plan.blockers),
+        warnings: with_indices(|plan| &plan.warnings),
+        indices: Some(plans),
+        skipped: Some(skipped),
+    }
+}
