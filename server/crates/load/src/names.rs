@@ -21,6 +21,7 @@ const BIRTHS: [&str; 5] = ["birth", "born", "dob", "birthday", "birthdate"];
 const DEADLINES: [&str; 7] = ["expiry", "expires", "expiration", "maturity", "due", "until", "deadline"];
 const DATES: [&str; 3] = ["date", "datum", "fecha"];
 const DAYS: [&str; 7] = ["data", "dato", "valuta", "wertstellung", "дата", "stichtag", "liefertag"];
+const INSTANTS: &str = "time timestamp datetime unixtime ts epoch created updated modified zeit zeitstempel";
 /// The endings that only words for days have, as in `Buchungstag`.
 const DAY_ENDINGS: [&str; 4] = ["datum", "day", "stag", "sdato"];
 /// What has a date. It may stand for it, or be joined to the word, as in `birthdate`.
@@ -107,6 +108,12 @@ pub(crate) fn is_date(name: &str) -> bool {
 pub(crate) fn is_day(name: &str) -> bool {
     let is_joined = |word: &str| word.strip_suffix("date").is_some_and(is_event_word) || DAY_ENDINGS.iter().any(|end| word.ends_with(end));
     is_date(name) || has_word(name, |word| DAYS.contains(&word) || is_joined(word))
+}
+
+/// Whether it is named like a point in time, as `timestamp`, `ts` and `created_at` are.
+pub(crate) fn is_instant(name: &str) -> bool {
+    let has_time_word = has_word(name, |word| is_listed(INSTANTS, word)) || ends_with_word(name, |word| word == "at");
+    (has_time_word || is_day(name)) && !is_identifier(name)
 }
 
 pub(crate) fn is_event(name: &str) -> bool {

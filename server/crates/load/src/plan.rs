@@ -294,6 +294,11 @@ impl<'a> Planner<'a> {
             let doubt = Question::new(format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices);
             self.plan.doubts(self.destination).push(doubt);
         }
+        if let Some((format, unit)) = types::epoch_format(name, columns).filter(|_| matches!(field_type, "long" | "double")) {
+            let choices = [("date-format", format!("{name}={format}")), ("type", format!("{name}={field_type}"))];
+            let text = format!("{} is loaded as {field_type}, but its numbers may be times, in {unit} since 1970", shown(name));
+            self.plan.warnings.push(Question::new(text, choices));
+        }
         // Only dates whose day and month may be swapped are worth a question, which an index that exists does not get.
         let is_unasked = field_type == "date" && self.destination.exists;
         let doubt =

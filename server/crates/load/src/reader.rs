@@ -284,6 +284,12 @@ fn format_of(head: &str, is_laid_out: bool) -> Format {
         _ if json::begins_object(head) => Format::Json,
         _ if share(|line| logs::access_cells(line).is_some()) >= 50 => Format::AccessLog,
         _ if share(logs::is_log_line) >= 20 && logs::is_log_line(lines[0]) => Format::Lines,
+        // The logs of IIS and of some gateways begin with comments. The first line of a table is its header.
+        _ if share(logs::is_request_line) >= 50
+            && lines.iter().find(|line| !line.starts_with('#')).is_some_and(|line| logs::is_request_line(line)) =>
+        {
+            Format::Lines
+        }
         _ => Format::Csv,
     }
 }
@@ -303,6 +309,7 @@ fn line_content<'a: 'b, 'b>(
     *cells = match format {
         Format::AccessLog => logs::access_cells(line).ok_or("it is not a line of an access log; --format lines loads any line")?,
         Format::Lines => vec![Cow::Borrowed(text.trim_end())],
+        _ if rulers::is_fence(line) => return Ok(Content::Skipped(Skip::Ruler)),
         _ if ExportHeader::read(line).is_some() => return Ok(Content::Skipped(Skip::Header)),
         _ => return Document::read(line).map(Content::Document),
     };

@@ -8,6 +8,9 @@ const ROWS: [&str; 10] = ["row", "rows", "Zeile", "Zeilen", "ligne", "lignes", "
 /// Returns what a line is if it is a ruler, or a count such as `(2 rows)`. `-,-`, `--,--:--` and `+++,---` are rows.
 pub(crate) fn kind_of(line: &str) -> Option<Skip> {
     let line = line.trim();
+    if is_fence(line) {
+        return Some(Skip::Ruler);
+    }
     let is_drawn = |letter: char| "-=+|:,; \t".contains(letter) || ('─'..='╿').contains(&letter);
     if line.chars().all(is_drawn) {
         let is_ruler = ["---", "===", "-+-", "|:-", "-:|", "|--|", ":--", "--:", "──", "══"].iter().any(|stroke| line.contains(stroke));
@@ -20,4 +23,12 @@ pub(crate) fn kind_of(line: &str) -> Option<Skip> {
         words.split_once(' ').is_some_and(|(noun, rest)| ROWS.contains(&noun) && (rest.starts_with("in set (") || rest == "selected."))
     };
     is_count.then_some(Skip::Note)
+}
+
+/// Whether a line opens or closes a block of code in Markdown. The opening one may name the language.
+pub(crate) fn is_fence(line: &str) -> bool {
+    ['`', '~'].into_iter().any(|mark| {
+        let language = line.trim_start_matches(mark);
+        line.len() - language.len() >= 3 && language.trim_start().bytes().all(|byte| byte.is_ascii_alphanumeric())
+    })
 }

@@ -11,6 +11,18 @@ pub(crate) fn is_serial(name: &str, columns: &[Column<'_>]) -> bool {
     names::is_date(name) && columns.iter().all(|column| column.tally.serials == column.tally.values)
 }
 
+/// Returns the date format of a field whose numbers are all usual times since 1970, and which is named like it, with the name of its unit.
+pub(crate) fn epoch_format(name: &str, columns: &[Column<'_>]) -> Option<(&'static str, &'static str)> {
+    // A usual time in one unit is unusual in the other.
+    let has = |kind: Trait| columns.iter().any(|column| column.tally.traits.has(kind));
+    match (has(Trait::UnlikeMillis), has(Trait::UnlikeSeconds)) {
+        _ if !names::is_instant(name) => None,
+        (false, true) => Some(("epoch_millis", "milliseconds")),
+        (true, false) => Some(("epoch_second", "seconds")),
+        _ => None,
+    }
+}
+
 /// Returns the type, and what the user should know about it.
 pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, String) {
     let sum = |count: &dyn Fn(&Column<'_>) -> Count| columns.iter().map(count).fold(Count::default(), |sum, count| sum + count).0;

@@ -8,6 +8,7 @@ mod meanings;
 mod misreadings;
 mod other_workbooks;
 mod own_formats;
+mod pasted;
 mod round_trip;
 mod times;
 mod values;
