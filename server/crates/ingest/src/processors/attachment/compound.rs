@@ -1,6 +1,7 @@
 //! The binary formats of Word, Excel and PowerPoint, which are streams in a compound file. Offsets and record types are those of
 //! Microsoft's \[MS-DOC\], \[MS-XLS\], \[MS-PPT\] and \[MS-OLEPS\].
 
+use super::cell_dates::CellDates;
 use super::extracted::{Extracted, Metered, code_page, encrypted, unreadable};
 use super::outlook;
 use cfb::CompoundFile;
@@ -132,8 +133,12 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
     })
     .peekable();
     let (mut shared, mut last_row) = (Vec::new(), None);
+    let mut dates = CellDates::default();
     while let Some((kind, data)) = records.next().filter(|_| !out.is_full()) {
-        let double = |at: usize| data.get(at..).and_then(<[u8]>::first_chunk).map(|bytes| f64::from_le_bytes(*bytes).to_string());
+        // A number follows the style of its cell.
+        let shown = |style: usize, value: f64| dates.shown(style, value).unwrap_or_else(|| value.to_string());
+        let double = |at: usize| Some(shown(number::<2>(data, at - 2)?, f64::from_le_bytes(*data.get(at..)?.first_chunk()?)));
+        let short = |cell: &[u8]| Some(shown(number::<2>(cell, 0)?, short_number(&cell[2..])?));
         let text = |at: usize, chars: Option<usize>| Strings { parts: vec![data.get(at..)?] }.string(chars?);
         let values: Vec<String> = match kind {
             0x2f => return Err(encrypted()),
@@ -141,6 +146,15 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
             0x85 | 0x207 => {
                 out.separate('\n');
                 out.push(&if kind == 0x85 { text(7, number::<1>(data, 6)) } else { text(2, number::<2>(data, 0)) }.unwrap_or_default());
+                continue;
+            }
+            // The first year, a format of numbers, and the style of cells.
+            0x22 | 0x41e | 0xe0 => {
+                match (kind, number::<2>(data, 0).unwrap_or(0)) {
+                    (0x22, flag) => dates.is_from_1904 = flag == 1,
+                    (0x41e, format) => dates.add_format(format, &text(4, number::<2>(data, 2)).unwrap_or_default()),
+                    _ => dates.add_style(number::<2>(data, 2).unwrap_or(0)),
+                }
                 continue;
             }
             0xfc => {
@@ -155,7 +169,7 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
             0x204 => text(8, number::<2>(data, 6)).into_iter().collect(),
             0x203 => double(6).into_iter().collect(),
             0x06 if number::<2>(data, 12) != Some(0xffff) => double(6).into_iter().collect(),
-            0x27e | 0xbd => data.get(4..).unwrap_or_default().chunks_exact(6).filter_map(|cell| short_number(&cell[2..])).collect(),
+            0x27e | 0xbd => data.get(4..).unwrap_or_default().chunks_exact(6).filter_map(short).collect(),
             _ => continue,
         };
         if last_row != number::<2>(data, 0) {
@@ -172,10 +186,10 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
 }
 
 /// An `RkNumber`.
-fn short_number(bytes: &[u8]) -> Option<String> {
+fn short_number(bytes: &[u8]) -> Option<f64> {
     let bits = u32::from_le_bytes(*bytes.first_chunk()?);
     let value = if bits & 2 == 0 { f64::from_bits(u64::from(bits & !3) << 32) } else { f64::from(bits.cast_signed() >> 2) };
-    Some((if bits & 1 == 0 { value } else { value / 100.0 }).to_string())
+    Some(if bits & 1 == 0 { value } else { value / 100.0 })
 }
 
 /// Excel's strings, which go on from one record to the next.

@@ -4,6 +4,7 @@
 //! must stop at `indexed_chars` and stay within the budget of the request. A file that cannot be read gives what was read
 //! until then, and the reason in `tandem.unread`, unless an `on_failure` waits for it.
 
+mod cell_dates;
 mod compound;
 mod encoding;
 mod extracted;

@@ -1,5 +1,6 @@
 //! The formats that are ZIP archives of XML: Office Open XML, OpenDocument and EPUB.
 
+use super::cell_dates::CellDates;
 use super::extracted::{Extracted, Metered, Unpacked, encrypted, unreadable};
 use super::html;
 use quick_xml::Reader;
@@ -120,13 +121,19 @@ impl Package<'_> {
     }
 
     fn workbook(&mut self, out: &mut Extracted) -> Result<()> {
+        let mut dates = self.cell_dates()?;
         self.walk("xl/workbook.xml", |met| {
-            if let Xml::Open(b"sheet", element) = met {
-                out.push(&attribute(element, "name"));
-                out.separate('\n');
+            match met {
+                Xml::Open(b"sheet", element) => {
+                    out.push(&attribute(element, "name"));
+                    out.separate('\n');
+                }
+                Xml::Open(b"workbookPr", element) => dates.is_from_1904 |= matches!(attribute(element, "date1904").as_str(), "1" | "true"),
+                _ => {}
             }
             Continue(())
         })?;
+
         let (mut shared, mut is_in_text) = (Vec::<String>::new(), false);
         self.walk("xl/sharedStrings.xml", |met| {
             match met {
@@ -138,22 +145,50 @@ impl Package<'_> {
             }
             Continue(())
         })?;
+
         let mut is_shared = false;
+        // The style of a cell that has a number.
+        let mut style = None;
         self.walk("xl/worksheets/sheet", |met| {
             match met {
-                Xml::Open(b"c", element) => is_shared = attribute(element, "t") == "s",
+                Xml::Open(b"c", element) => {
+                    let kind = attribute(element, "t");
+                    is_shared = kind == "s";
+                    style = matches!(kind.as_str(), "" | "n").then(|| attribute(element, "s").parse().unwrap_or(0));
+                }
                 Xml::Open(b"v" | b"t", _) => is_in_text = true,
                 Xml::Close(b"v" | b"t") => is_in_text = false,
                 Xml::Text(text) if is_in_text && is_shared => {
                     out.push(text.trim().parse().ok().and_then(|number: usize| shared.get(number)).map_or("", String::as_str));
                 }
-                Xml::Text(text) if is_in_text => out.push(text),
+                Xml::Text(text) if is_in_text => {
+                    let date = style.and_then(|style| dates.shown(style, text.trim().parse().ok()?));
+                    out.push(date.as_deref().unwrap_or(text));
+                }
                 Xml::Close(b"c") => out.separate('\t'),
                 Xml::Close(b"row") => out.separate('\n'),
                 _ => {}
             }
             until_full(out)
         })
+    }
+
+    fn cell_dates(&mut self) -> Result<CellDates> {
+        let mut dates = CellDates::default();
+        // Named styles and conditional formats have elements of the same names.
+        let mut is_in_list = false;
+        self.walk("xl/styles.xml", |met| {
+            let format_of = |element: &BytesStart<'_>| attribute(element, "numFmtId").parse().unwrap_or(0);
+            match met {
+                Xml::Open(b"numFmts" | b"cellXfs", _) => is_in_list = true,
+                Xml::Close(b"numFmts" | b"cellXfs") => is_in_list = false,
+                Xml::Open(b"numFmt", element) if is_in_list => dates.add_format(format_of(element), &attribute(element, "formatCode")),
+                Xml::Open(b"xf", element) if is_in_list => dates.add_style(format_of(element)),
+                _ => {}
+            }
+            Continue(())
+        })?;
+        Ok(dates)
     }
 
     /// OpenDocument and EPUB name their type in a part of its own.

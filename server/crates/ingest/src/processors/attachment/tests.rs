@@ -128,3 +128,32 @@ fn an_outlook_message_gives_its_body_in_any_form_and_what_is_attached() {
         assert!(found.unread.is_empty(), "{body}: {:?}", found.unread);
     }
 }
+
+#[test]
+fn the_dates_of_a_workbook_are_shown_as_dates() {
+    let styles = r#"<styleSheet><numFmts><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd"/></numFmts><cellStyleXfs><xf numFmtId="14"/></cellStyleXfs>
+        <cellXfs><xf numFmtId="0"/><xf numFmtId="164"/><xf numFmtId="14"/></cellXfs></styleSheet>"#;
+    let sheet = r#"<worksheet><row><c><v>45356</v></c><c s="1"><v>45356</v></c><c s="2"><v>45356</v></c><c s="1" t="str"><v>7</v></c></row></worksheet>"#;
+    for (options, text) in [("", "45356 2024-03-05 3/5/24 7"), (r#"date1904="1""#, "45356 2028-03-06 3/6/28 7")] {
+        let workbook = format!("<workbook><workbookPr {options}/></workbook>");
+        let mut file = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        for (name, part) in [("xl/workbook.xml", workbook.as_str()), ("xl/styles.xml", styles), ("xl/worksheets/sheet1.xml", sheet)] {
+            file.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+            file.write_all(part.as_bytes()).unwrap();
+        }
+        assert_eq!(words(&read(file.finish().unwrap().into_inner())), text);
+    }
+
+    let record = |kind: u16, data: &[u8]| [&kind.to_le_bytes(), &(data.len() as u16).to_le_bytes(), data].concat();
+    let records = [
+        record(0x41e, b"\xa4\0\x0a\0\0yyyy-mm-dd"),
+        record(0xe0, &[0, 0, 0, 0]),
+        record(0xe0, &[0, 0, 0xa4, 0]),
+        record(0x203, &[&[0, 0, 0, 0, 0, 0][..], &45_356_f64.to_le_bytes()].concat()),
+        record(0x203, &[&[0, 0, 1, 0, 1, 0][..], &45_356_f64.to_le_bytes()].concat()),
+        record(0x27e, &[&[0, 0, 2, 0, 1, 0][..], &(45_357_u32 << 2 | 2).to_le_bytes()].concat()),
+    ];
+    let mut file = cfb::CompoundFile::create(Cursor::new(Vec::new())).unwrap();
+    file.create_stream("Workbook").unwrap().write_all(&records.concat()).unwrap();
+    assert_eq!(words(&read(file.into_inner().into_inner())), "45356 2024-03-05 2024-03-06");
+}
