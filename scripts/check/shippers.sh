@@ -11,6 +11,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
+source scripts/lib/debian-lib.sh
 
 binary='' port=free lines=2000
 while [[ $# -gt 0 ]]; do
@@ -22,17 +23,13 @@ while [[ $# -gt 0 ]]; do
   esac
 done
 
-# rsyslog and syslog-ng conflict as packages, so both are unpacked with the libraries that a minimal system lacks.
-debian=(rsyslog rsyslog-elasticsearch libestr0 libfastjson4 liblognorm5 syslog-ng-core syslog-ng-mod-http syslog-ng-scl libivykis0 libjson-c5
-  libnet1 libwrap0 libpcre3 libglib2.0-0)
 js=(winston@3.17.0 winston-opensearch@0.3.0)
 home=$PWD/target/shippers
-if [[ $(cat "$home/installed" 2>/dev/null) != "${debian[*]} ${js[*]}" ]]; then
-  mkdir -p "$home"/{debs,root,js}
-  (cd "$home/debs" && apt-get download -qq "${debian[@]}") || die "the Debian packages could not be fetched; run apt-get update first"
-  for package in "$home"/debs/*.deb; do dpkg-deb --extract "$package" "$home/root"; done
+unpack_debian "$home" "${debian_shippers[@]}"
+if [[ $(cat "$home/installed" 2>/dev/null) != "${js[*]}" ]]; then
+  mkdir -p "$home/js"
   npm install --prefix "$home/js" --no-audit --no-fund --silent "${js[@]}" || die "the npm packages could not be installed"
-  echo "${debian[*]} ${js[*]}" > "$home/installed"
+  echo "${js[*]}" > "$home/installed"
 fi
 
 [[ -n $binary ]] || binary=$(cargo_binary build --release)
