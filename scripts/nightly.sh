@@ -42,6 +42,10 @@ define upgrade scripts/check/upgrade-check.sh
 define browser with_binary scripts/check/console-check.sh --browser
 define runbook with_binary scripts/demo/failover-demo.sh --groups --binary
 define clients-failover with_binary scripts/check/clients-failover.sh
+define balancers-and-shippers with_binary scripts/check/programs.sh failovers
+define balancers-without-witness with_binary scripts/check/programs.sh manual-failovers
+define alerts with_binary scripts/check/programs.sh alerts
+define frameworks with_binary scripts/check/programs.sh frameworks
 define overload with_binary scripts/check/overload.sh
 define migration scripts/check/migration-model.sh
 define archive scripts/check/archive.sh

@@ -1,0 +1,1 @@
+"""Other people's programs against a secured pair: see scripts/check/programs.sh."""
