@@ -1,8 +1,10 @@
 //! Clusters and users whose access was taken away.
 
+use super::operator::Operator;
 use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready, write};
 use crate::cli::at;
 use serde_json::json;
+use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 const API: &str = "/_plugins/_security/api";
@@ -123,4 +125,34 @@ fn a_revocation_holds_without_certificates_and_after_a_switchover() {
     clusters.east.restart();
     let (status, answer) = clusters.east.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
     assert!(status != 200 && answer.to_string().contains("revoked"), "{answer}");
+}
+
+#[test]
+#[ignore = "ci"]
+fn the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_lost() {
+    let mut clusters = Clusters::start(TestNode::secure);
+    let token = json!({"name": "app", "cluster_permissions": ["cluster_monitor"]});
+    let (_, token) = clusters.east.client().json("POST", &format!("{API}/apitokens"), Some(&token)).unwrap();
+    let authorization = format!("ApiKey {}", token["token"].as_str().unwrap());
+    let status_at = |node: &TestNode| {
+        let request = Request { method: "GET".into(), target: "/".into(), headers: Vec::new(), body: None, chunked: false };
+        node.anonymous().with_header("authorization", &authorization).send(&request).unwrap().status
+    };
+    let operator = Operator::protecting(&clusters, "--async");
+
+    clusters.west.kill();
+    clusters.east.must(200, "DELETE", &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()), None);
+    clusters.east.kill();
+    clusters.west.restart();
+    operator.shell("tandem dr failover --yes --context west").ends_with(0);
+    clusters.east.restart();
+    operator.shell("tandem replication rejoin --group standby --yes --context east").ends_with(0);
+    operator.wait_until_protected();
+    assert_eq!([&clusters.east, &clusters.west].map(status_at), [200, 200]);
+
+    let printed = operator.shell("tandem replication lost definitions --context east").printed;
+    let remedy = printed.lines().find_map(|line| line.trim().strip_prefix("delete:")).unwrap();
+    operator.shell(remedy).ends_with(0).says(&["is deleted again"]);
+    assert_eq!([&clusters.east, &clusters.west].map(status_at), [401, 401]);
+    operator.shell("tandem replication lost definitions --context east").says(&["No definition was given up"]);
 }

@@ -128,7 +128,7 @@ fn author_of(definition: &Change) -> Option<String> {
 ///
 /// # Errors
 /// The definition has the admin level. This cluster has not deleted it, and neither the standby nor the `user` that it forwards
-/// requests for may store it here.
+/// requests for may store it here. Neither applies to the revocation of an API token.
 pub(crate) async fn restore_for_standby(
     services: &CcrServices,
     context: &Context,
@@ -147,9 +147,22 @@ pub(crate) async fn restore_for_standby(
     let is_known = known.is_some();
     let definition = known.unwrap_or_else(|| asked.with_node_filters(&present.node_filters()));
     let command = RestoreDefinition { definition, overwrite: command.overwrite, if_digest: command.if_digest.clone() };
+
+    // A revocation that a failover has lost is on record only in the standby. It grants nothing, so the standby's word is enough.
+    if *kind == Kind::ApiToken.name() && asked.text.is_none() {
+        let forwarded = user.and_then(|user| relay::admit_user(services, context, &user).ok());
+        return commit(services, forwarded.as_ref().unwrap_or(context), &own(context), command).await;
+    }
     if has_admin_level(services, &state, &command)? {
-        let reason =
-            format!("{kind} [{name}] has the admin level; restore it on the leader [{}], or after a promotion", state.cluster_name);
+        let leader = &state.cluster_name;
+        let reason = if is_known {
+            format!("{kind} [{name}] has the admin level; restore it on the leader [{leader}], or after a promotion")
+        } else {
+            format!(
+                "{kind} [{name}] has the admin level, and the leader [{leader}] has no record of this change; make the change again there \
+                 with the security API, or restore it after a promotion"
+            )
+        };
         return Err(Error::named("security_exception", 403, reason));
     }
     // Unlike `require_cluster`, this audits no refusal.
