@@ -186,6 +186,11 @@ case $PAGE in
       start -E plugins.security.authcz.admin_dn=CN=admin,OU=client,O=Tandem
     }
     ;;
+  docs/security/sign-in.md)
+    secured
+    # The node fetches the provider's keys at once, and must not leave the machine for that.
+    export ISSUER=https://$LEADER/realms/staff
+    ;;
   docs/operate/dashboards.md | docs/security/*)
     secured
     ;;

@@ -59,7 +59,7 @@ const PURE: [&str; 9] = [
 ];
 
 /// How often the product builds JSON with `json!` instead of a type. This number may only fall.
-const JSON_MACROS: usize = 785;
+const JSON_MACROS: usize = 784;
 
 pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))

@@ -1,74 +1,18 @@
 //! Signing in without a password: OpenID Connect, certificates, proxies, anonymous access and impersonation.
 
+use super::provider::{Key, Provider};
 use super::{AUTHINFO, LIMIT, NODE, api, audited, get, has, user, who};
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::rand::SystemRandom;
-use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
 use serde_json::{Value, json};
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
-/// An OpenID provider that publishes one key.
-struct Provider {
-    url: String,
-    published: Arc<Mutex<Value>>,
-    fetches: Arc<AtomicU64>,
-}
-
-impl Provider {
-    fn start(key: &Key) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let provider = Self { url: url.clone(), published: Arc::new(Mutex::new(key.public())), fetches: Arc::default() };
-        let (published, fetches) = (Arc::clone(&provider.published), Arc::clone(&provider.fetches));
-        std::thread::spawn(move || {
-            for mut stream in listener.incoming().map_while(Result::ok) {
-                let head: Vec<String> = BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
-                let body = if head.first().is_some_and(|line| line.starts_with("GET /keys ")) {
-                    fetches.fetch_add(1, Ordering::Relaxed);
-                    json!({"keys": [{"kty": "unknown"}, published.lock().unwrap().clone()]}).to_string()
-                } else {
-                    json!({"jwks_uri": format!("{url}/keys")}).to_string()
-                };
-                let _ = write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-            }
-        });
-        provider
-    }
-}
-
-struct Key(&'static str, EcdsaKeyPair);
-
-impl Key {
-    fn new(id: &'static str) -> Self {
-        let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
-        let generated = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
-        Self(id, EcdsaKeyPair::from_pkcs8(algorithm, generated.as_ref(), &random).unwrap())
-    }
-
-    fn public(&self) -> Value {
-        let (x, y) = self.1.public_key().as_ref()[1..].split_at(32);
-        json!({"kty": "EC", "crv": "P-256", "kid": self.0, "x": URL_SAFE_NO_PAD.encode(x), "y": URL_SAFE_NO_PAD.encode(y)})
-    }
-
-    fn token(&self, claims: &Value) -> String {
-        let [header, claims] = [&json!({"alg": "ES256", "kid": self.0}), claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
-        let signature = self.1.sign(&SystemRandom::new(), format!("{header}.{claims}").as_bytes()).unwrap();
-        format!("{header}.{claims}.{}", URL_SAFE_NO_PAD.encode(signature))
-    }
-}
-
-fn configure(node: &TestNode, status: u16, path: &str, value: Value) {
+pub(super) fn configure(node: &TestNode, status: u16, path: &str, value: Value) {
     let patch = json!([{"op": "add", "path": format!("/config/dynamic/{path}"), "value": value}]);
     node.must(status, "PATCH", &api("securityconfig"), Some(&patch));
 }
 
-fn domain(kind: &str, config: Value) -> Value {
+pub(super) fn domain(kind: &str, config: Value) -> Value {
     json!({"http_authenticator": {"type": kind, "challenge": false, "config": config}, "authentication_backend": {"type": "noop"}})
 }
 
@@ -77,7 +21,7 @@ fn tokens_of_an_openid_provider_sign_in_and_its_keys_can_change() {
     let node = TestNode::start_secured(NODE, "openid", &[]);
     let (first, second) = (Key::new("first"), Key::new("second"));
     let provider = Provider::start(&first);
-    let url = format!("{}/.well-known/openid-configuration", provider.url);
+    let url = provider.discovery_url();
     let config = json!({"openid_connect_url": url, "roles_key": "groups", "required_audience": "search", "jwt_url_parameter": "jwt"});
     configure(&node, 200, "authc/openid", domain("openid", config));
     let bearer = |key: &Key, claims: &Value| node.anonymous().with_header("authorization", &format!("Bearer {}", key.token(claims)));

@@ -5,6 +5,8 @@ mod directory;
 mod domains;
 mod files;
 mod guessing;
+mod openid;
+mod provider;
 
 use crate::NODE;
 use serde_json::{Value, json};

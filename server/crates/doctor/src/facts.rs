@@ -42,6 +42,8 @@ pub(super) struct Facts {
     /// The allocation explanation of one unassigned copy for each of some indices.
     pub(super) explanations: Vec<Value>,
     pub(super) certificates: Value,
+    /// The sign-in configuration, if the cluster is secured and the user may read it.
+    pub(super) sign_in: Value,
     /// The snapshots of each repository, or why they cannot be read.
     pub(super) snapshots: Vec<(String, Result<Value>)>,
     pub(super) remotes: Value,
@@ -126,6 +128,11 @@ impl Facts {
         if !self.health["tls"].is_null() {
             self.certificates =
                 self.answer("certificates of other nodes", read::<Value>(client, "/_plugins/_security/api/certificates").await);
+        }
+        // The security API is only for administrators, so its refusal is not listed for a user who monitors.
+        if read::<Value>(client, "/_console/config").await.is_ok_and(|console| console["secured"] == true) {
+            let sign_in = if_permitted(read::<Value>(client, "/_plugins/_security/api/securityconfig").await);
+            self.sign_in = self.answer("sign-in configuration", sign_in).unwrap_or_default();
         }
         for (name, _) in entries(&repositories) {
             match read::<Value>(client, &format!("/_snapshot/{}/_all", segment(name))).await {

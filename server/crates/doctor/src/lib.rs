@@ -26,6 +26,7 @@ mod replication;
 mod report;
 mod set_aside;
 mod shards;
+mod sign_in;
 mod standby;
 mod synchronous;
 mod two_leaders;
@@ -51,6 +52,7 @@ pub async fn diagnose(client: &dyn Client, lag_max: Duration) -> Result<DoctorJs
 fn examine(facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     let mut report = Report::default();
     cluster::check(facts, &mut report);
+    sign_in::check(facts, &mut report);
     shards::check(facts, &mut report);
     copy_to::check(facts, &mut report);
     set_aside::check(facts, &mut report);

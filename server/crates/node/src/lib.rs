@@ -187,6 +187,7 @@ impl Node {
         let lag = move || tandem_following::stats::local_lag_seconds(&sampled);
         tandem_action::monitor::metric_history::start(&self.services, &self.data, Box::new(lag));
         tandem_action::monitor::top_queries::start(&self.services);
+        tandem_action::security::start_key_refresh(&self.services);
         let services = self.services.clone();
         let data = self.data.clone();
         services.tasks.clone().spawn("join", async move {

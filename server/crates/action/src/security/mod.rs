@@ -116,6 +116,14 @@ pub fn start(services: &Services) {
     });
 }
 
+/// Starts fetching the keys of token issuers. It does not wait for the join, because a node without a cluster signs users in too.
+pub fn start_key_refresh(services: &Services) {
+    if services.authenticator.is_enabled() {
+        let own = services.clone();
+        services.tasks.spawn("provider-keys", async move { own.authenticator.refresh_keys(&own.cluster).await });
+    }
+}
+
 /// Returns this node's copy of the document.
 fn document(services: &Services) -> Result<Arc<SecurityDocument>, Refusal> {
     services.cluster.state().security.clone().ok_or_else(not_initialized)

@@ -96,6 +96,7 @@ kinds! {
     RemoteSearch: "remote_search", Serving, Definitions, "remote clusters would refuse searches that they allow the leader";
     Setting: "setting", Serving, Definitions, "settings would refuse what the leader allows";
     ClientCa: "client_ca", Serving, Definitions, "client certificates that the leader accepts would be refused";
+    SignInKeys: "sign_in_keys", Serving, Definitions, "the tokens of sign-in domains would be refused";
 }
 
 impl Kind {
@@ -103,5 +104,10 @@ impl Kind {
     /// field that the trial's document lacks, and a legacy template may rest on another.
     pub fn needs_comparison(self) -> bool {
         matches!(self, Kind::IndexBlock | Kind::SetAside | Kind::Write | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
+    }
+
+    /// Whether the leader is asked for its outcome. Missing keys count whatever the leader has, and its release may not know that kind.
+    pub fn is_compared(self) -> bool {
+        self != Kind::SignInKeys
     }
 }

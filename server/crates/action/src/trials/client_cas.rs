@@ -19,7 +19,7 @@ pub(super) fn trials(services: &Services) -> Vec<Trial> {
 }
 
 /// Whether a sign-in configuration has an enabled domain of the type `clientcert`.
-pub fn signs_in_by_certificate(config: &Value) -> bool {
+fn signs_in_by_certificate(config: &Value) -> bool {
     let is_off = |flag: &Value| flag.as_bool() == Some(false) || flag.as_str().is_some_and(|text| text.eq_ignore_ascii_case("false"));
     config["authc"].as_object().into_iter().flatten().any(|(_, domain)| {
         let kind = domain.get("http_authenticator.type").unwrap_or(&domain["http_authenticator"]["type"]);

@@ -16,7 +16,6 @@ mod stored;
 mod write;
 
 pub use catalogue::{About, Kind};
-pub use client_cas::signs_in_by_certificate;
 pub use indices::FileUsers;
 pub use node::{destinations_of, of_snapshots, sign_in_files};
 pub use tandem_ingest::trial::databases_of;

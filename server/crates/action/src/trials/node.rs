@@ -85,6 +85,7 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             | Kind::Channel
             | Kind::Destination
             | Kind::SignInFile
+            | Kind::SignInKeys
             | Kind::Connection
             | Kind::RemoteSearch => None,
         };
@@ -122,6 +123,7 @@ async fn reach(services: &Services, context: &Context, state: &ClusterState, tri
             let path = services.authenticator.folder().join(name);
             outside::read_files(name, move || fs::read(&path).map(drop).map_err(Error::from)).await
         }
+        Kind::SignInKeys => services.authenticator.require_keys(state, name).await,
         Kind::Connection => {
             // A connection of its own shows that one can be made, and leaves the figures of the one in use alone.
             let settings = state.effective_settings();

@@ -15,12 +15,15 @@ use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, REFERRER_POLICY};
+use serde::Serialize;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use tandem_action::Services;
 use tandem_common::settings::catalogue::{self, CONSOLE_CLUSTERS, CONSOLE_DEMO_URL};
 use tandem_common::settings::origins::origin_of;
 use tandem_common::settings::{Definition, Effect, SettingKind, SettingScope};
 use tandem_common::{Action, Error, Result};
+use tandem_security::authentication::{ConsoleClient, Endpoints};
 
 const PAGE: &str = "/_console";
 const CONFIG: &str = "/_console/config";
@@ -49,6 +52,11 @@ pub(crate) fn is_open(path: &str) -> bool {
     path == PAGE || path == CONFIG || path.strip_prefix("/_console/").is_some_and(assets::exists)
 }
 
+/// Whether the query is for the page's script. An OpenID provider sends the browser back to the page with parameters of its choice.
+pub(crate) fn reads_own_query(path: &str) -> bool {
+    path == PAGE
+}
+
 /// Returns the origins of `console.clusters`.
 fn listed_origins(services: &Services) -> Vec<String> {
     CONSOLE_CLUSTERS.get(&services.cluster_settings()).iter().filter_map(|url| origin_of(url)).collect()
@@ -59,7 +67,12 @@ fn demo_origin(services: &Services) -> Option<String> {
 }
 
 async fn page(app: App, _call: Call) -> Result<Response> {
-    let origins = listed_origins(&app.services).into_iter().chain(demo_origin(&app.services));
+    let services = &app.services;
+    let state = services.cluster.state();
+    let clients = services.authenticator.console_clients(&state).await;
+    let providers: BTreeSet<String> =
+        clients.iter().filter_map(|client| client.provider.as_ref()).flat_map(Endpoints::called_origins).collect();
+    let origins = listed_origins(services).into_iter().chain(demo_origin(services)).chain(providers);
     let policy = origins.fold(POLICY.to_owned(), |policy, origin| format!("{policy} {origin}"));
     Ok(assets::page(&policy).with_header(CONTENT_SECURITY_POLICY, &policy).with_header(REFERRER_POLICY, "same-origin"))
 }
@@ -69,18 +82,25 @@ async fn file(_app: App, call: Call) -> Result<Response> {
     assets::file(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("the console has no file [{name}]") })
 }
 
+#[derive(Serialize)]
+struct ConfigJson {
+    cluster: Option<String>,
+    secured: bool,
+    clusters: Vec<String>,
+    demo_url: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    single_sign_on: Vec<ConsoleClient>,
+}
+
 /// Returns the configuration that the page needs before sign-in. `cluster` groups the URLs by cluster, so that a password is sent only to
 /// the cluster that it is meant for. The URLs are not secret: they are in the page's content security policy anyway.
 async fn config(app: App, _call: Call) -> Result<Response> {
     let services = &app.services;
     let state = services.cluster.state();
     let cluster = (!state.cluster_uuid.is_empty()).then(|| assets::digest(&[state.cluster_uuid.as_bytes()]));
-    let body = json!({
-        "cluster": cluster,
-        "secured": services.authenticator.is_enabled(),
-        "clusters": listed_origins(services),
-        "demo_url": demo_origin(services),
-    });
+    let single_sign_on = services.authenticator.console_clients(&state).await;
+    let secured = services.authenticator.is_enabled();
+    let body = ConfigJson { cluster, secured, clusters: listed_origins(services), demo_url: demo_origin(services), single_sign_on };
     Ok(Response::ok(&body)?.with_header(CACHE_CONTROL, "no-store"))
 }
 

@@ -127,7 +127,8 @@ impl Dispatcher {
         if let Some(refusal) = self.refuse_long(&head.uri, &head.headers) {
             return Ok(refusal);
         }
-        let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
+        let query = if crate::console::reads_own_query(head.uri.path()) { None } else { head.uri.query() };
+        let mut params = Params::parse(query.unwrap_or_default())?;
         view.read(&params)?;
         if let Some(rewritten) = self.path_params.rewrite(&head.method, &head.uri, &params) {
             params = Params::parse(rewritten.query().unwrap_or_default())?;

@@ -96,7 +96,7 @@ pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Opti
     if door.is_open() || (door.asks_for_leader() && is_bare()) {
         return Ok(None);
     }
-    let signed_in = services.authenticator.sign_in(&services.cluster, &services.tasks, door).await;
+    let signed_in = services.authenticator.sign_in(&services.access, &services.tasks, door).await;
     signed_in.map(Some).or_else(|rejection| if door.asks_for_leader() { Ok(None) } else { Err(refusal(&services.cluster, rejection)) })
 }
 

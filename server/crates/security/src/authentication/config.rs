@@ -4,12 +4,15 @@
 
 use super::Rejection;
 use super::certificate::CertificateUsers;
+use super::console_clients::CLIENT_ID;
+use super::jwks::KeySet;
 use super::jwt::Issuer;
 use super::ldap::{Directory, RoleSource};
 use super::listeners::Listeners;
 use super::proxy::{Proxies, ProxyHeaders};
 use crate::authorization::pattern::{Pattern, Patterns, regex_of};
 use regex::Regex;
+use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -145,6 +148,31 @@ impl SignInConfig {
         reached.any(|domain| matches!(domain.method, Method::Basic(Backend::Internal)))
     }
 
+    /// Returns the names of the domains whose keys are fetched from a provider.
+    pub fn domains_with_published_keys(&self) -> Vec<&str> {
+        self.key_sets().into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// Returns the published keys, each with the name of its domain.
+    pub(super) fn key_sets(&self) -> Vec<(&str, &KeySet)> {
+        let mut sets = Vec::new();
+        for domain in &self.domains {
+            if let Method::Token(issuer) = &domain.method {
+                sets.extend(issuer.key_set().map(|keys| (domain.name.as_str(), keys)));
+            }
+        }
+        sets
+    }
+
+    /// Keeps the published keys in files of this folder.
+    pub(super) fn keep_keys_in(&mut self, folder: &Path) {
+        for domain in &mut self.domains {
+            if let Method::Token(issuer) = &mut domain.method {
+                issuer.keep_keys_in(folder);
+            }
+        }
+    }
+
     /// Lets `admin` sign in with its password. The domain comes first and does not challenge, so the others work as before.
     pub(super) fn admit_own_administrator(&mut self) {
         if !self.lets_internal_users_in() {
@@ -166,6 +194,10 @@ impl SignInConfig {
         }
         for part in ["authentication_backend.config", "http_authenticator.config.openid_connect_idp"] {
             self.remark_on_host_names(name, domain.get(part));
+        }
+        let names_client = domain.get("http_authenticator.config").text(CLIENT_ID).is_some();
+        if names_client && !matches!(&method, Method::Token(issuer) if issuer.console.is_some()) {
+            self.remarks.push(format!("[{name}]: [{CLIENT_ID}] has no effect without [openid_connect_url], or with another [jwt_header]"));
         }
         self.domains.push(Domain { name: name.to_owned(), method, challenges: domain.flag("http_authenticator.challenge", true) });
     }
@@ -279,6 +311,7 @@ impl<'a> Section<'a> {
 }
 
 /// The certificate authorities that an identity provider is checked against.
+#[derive(Serialize)]
 pub(super) enum Authorities {
     System,
     Text(String),

@@ -1,7 +1,10 @@
 //! Signing in with a JSON web token: the domain types `jwt` and `openid`.
 
 use super::config::{Authorities, Section};
-use super::jwks::{KeySet, Location};
+use super::console_clients::Registration;
+use super::jwks::KeySet;
+use super::missing_roles::{MissingRolesLog, NoBackendRoles};
+use super::provider::{Location, Provider};
 use super::{Request, credentials, signatures};
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation};
@@ -23,19 +26,40 @@ pub(super) struct Issuer {
     /// The path of the claim with the backend roles; empty if there is none.
     roles: Vec<String>,
     validation: Validation,
+    /// The client as which the console gets tokens of this issuer.
+    pub(super) console: Option<Registration>,
+    pub(super) missing_roles: MissingRolesLog,
+}
+
+/// What a valid token says.
+pub(super) struct TokenUser {
+    pub(super) user: User,
+    /// Why it has no backend roles, if it has none.
+    pub(super) no_backend_roles: Option<NoBackendRoles>,
 }
 
 enum Keys {
     Configured(Vec<DecodingKey>),
-    Published(KeySet),
+    Published(Box<KeySet>),
 }
 
 impl Issuer {
     pub(super) fn parse(config: Section<'_>, folder: &Path) -> Result<Self, String> {
         signatures::install();
         let prefix = if config.text("openid_connect_url").is_some() { "openid_connect_idp." } else { "jwks." };
-        let published = |location| KeySet::new(location, Authorities::parse(config, prefix, folder)).map(Keys::Published);
+        let header = config.text("jwt_header").unwrap_or("authorization").to_ascii_lowercase();
+        // The console needs the discovery document, and sends its token in no other header.
+        let suits_console = config.text("openid_connect_url").is_some() && header == "authorization";
+        let console = if suits_console { Registration::parse(config) } else { None };
+
+        let published = |location| {
+            let provider = Provider::new(location, Authorities::parse(config, prefix, folder));
+            provider.map(|provider| Keys::Published(Box::new(KeySet::new(provider))))
+        };
         let keys = match (config.text("jwks_uri"), config.text("openid_connect_url"), config.split_list("signing_key")) {
+            (Some(keys), Some(discovery), _) if console.is_some() => {
+                published(Location::Both { keys: keys.to_owned(), discovery: discovery.to_owned() })?
+            }
             (Some(url), _, _) => published(Location::Keys(url.to_owned()))?,
             (None, Some(url), _) => published(Location::Discovery(url.to_owned()))?,
             (None, None, keys) if keys.is_empty() => {
@@ -43,6 +67,7 @@ impl Issuer {
             }
             (None, None, keys) => Keys::Configured(keys.iter().map(|key| signatures::parse_key(key)).collect::<Result<_, _>>()?),
         };
+
         let mut validation = Validation::new(Algorithm::HS256);
         validation.leeway = config.count("jwt_clock_skew_tolerance_seconds", 30).min(CLOCK_SKEW_SECONDS_MAX);
         validation.validate_nbf = true;
@@ -59,14 +84,31 @@ impl Issuer {
             validation.set_issuer(&issuers);
             validation.required_spec_claims.insert("iss".into());
         }
+
         Ok(Self {
             keys,
-            header: config.text("jwt_header").unwrap_or("authorization").to_ascii_lowercase(),
+            header,
             parameter: config.text("jwt_url_parameter").map(str::to_owned),
             subject: Some(config.list("subject_key")).filter(|path| !path.is_empty()).unwrap_or_else(|| vec!["sub".into()]),
             roles: config.list("roles_key"),
             validation,
+            console,
+            missing_roles: MissingRolesLog::new(config.list("roles_key")),
         })
+    }
+
+    /// Returns the keys, if they are fetched from a provider.
+    pub(super) fn key_set(&self) -> Option<&KeySet> {
+        match &self.keys {
+            Keys::Published(set) => Some(set.as_ref()),
+            Keys::Configured(_) => None,
+        }
+    }
+
+    pub(super) fn keep_keys_in(&mut self, folder: &Path) {
+        if let Keys::Published(set) = &mut self.keys {
+            set.keep_in(folder);
+        }
     }
 
     /// Returns the token of a request and, if it came in a query parameter, the name of that parameter.
@@ -79,7 +121,7 @@ impl Issuer {
     }
 
     /// Verifies a token. The error is for the audit log, and contains no part of the token.
-    pub(super) async fn user(&self, token: &str) -> Result<User, &'static str> {
+    pub(super) async fn user(&self, token: &str) -> Result<TokenUser, &'static str> {
         let header = jsonwebtoken::decode_header(token).map_err(|_| "the token is malformed or has an unknown algorithm")?;
         if header.crit.as_ref().is_some_and(|extensions| !extensions.is_empty()) {
             return Err("the token needs an unknown extension");
@@ -107,7 +149,7 @@ impl Issuer {
         Err(reason)
     }
 
-    fn user_of(&self, claims: &Value) -> Option<User> {
+    fn user_of(&self, claims: &Value) -> Option<TokenUser> {
         let at = |path: &[String]| path.iter().fold(claims, |claim, key| &claim[key.as_str()]).clone();
         let text = |claim: &Value| claim.as_str().map_or_else(|| claim.to_string(), str::to_owned);
         let name = Some(at(&self.subject)).filter(|name| name.is_string() || name.is_number()).map(|name| text(&name));
@@ -119,7 +161,9 @@ impl Issuer {
         // These differ in each token of a user, and would only fill the caches that are keyed by user.
         let lasting = claims.as_object()?.iter().filter(|(key, _)| !matches!(key.as_str(), "exp" | "iat" | "nbf" | "jti"));
         let attributes = lasting.map(|(key, claim)| (format!("attr.jwt.{key}"), text(claim))).collect();
-        Some(User { name: name.filter(|name| !name.is_empty())?, backend_roles, attributes, ..User::default() })
+        let user = User { name: name.filter(|name| !name.is_empty())?, backend_roles, attributes, ..User::default() };
+        let no_backend_roles = user.backend_roles.is_empty().then(|| NoBackendRoles::diagnose(claims, &self.roles));
+        Some(TokenUser { user, no_backend_roles })
     }
 }
 
@@ -148,7 +192,7 @@ mod tests {
         let config = json!({"signing_key": STANDARD.encode(secret), "required_audience": "a,b", "required_issuer": "i", "roles_key": ["realm", "roles"]});
         let issuer = Issuer::parse(Section(&config), Path::new("")).unwrap();
         let good = json!({"sub": "ann", "aud": ["b"], "iss": "i", "exp": 99_999_999_999_u64, "realm": {"roles": ["x", "y"]}});
-        let user = issuer.user(&shared(&secret, &good)).await.unwrap();
+        let user = issuer.user(&shared(&secret, &good)).await.unwrap().user;
         assert_eq!((user.name.as_str(), user.backend_roles.len(), user.attributes["attr.jwt.iss"].as_str()), ("ann", 2, "i"));
         for (claim, value) in [
             ("exp", json!(1)),

@@ -11,18 +11,25 @@
 mod basic;
 mod certificate;
 pub mod config;
+mod console_clients;
 mod dn;
 mod jwks;
 mod jwt;
+mod key_files;
+mod key_refresh;
 mod ldap;
 mod listeners;
+mod missing_roles;
 pub mod passwords;
+mod provider;
 mod proxy;
 mod sign_in;
 mod signatures;
 mod throttle;
 
 pub use basic::internal_user;
+pub use console_clients::ConsoleClient;
+pub use provider::Endpoints;
 
 use crate::audit::RequestLine;
 use arc_swap::ArcSwapOption;
@@ -39,7 +46,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::security::User;
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::{AUTHCZ_ADMIN_DN, SECURITY_DISABLED, SIGN_IN_CACHE_MINUTES};
+use tandem_common::settings::catalogue::{AUTHCZ_ADMIN_DN, DATA_PATH, SECURITY_DISABLED, SIGN_IN_CACHE_MINUTES};
 use tandem_common::{Settings, log};
 use tandem_state::security::SecurityDocument;
 
@@ -107,6 +114,8 @@ pub struct Authenticator {
     admin_dns: Vec<String>,
     cache_time: Duration,
     compiled: ArcSwapOption<Compiled>,
+    /// Held while a document is compiled, so that requests and the background task share one cache of keys.
+    compiling: Mutex<()>,
     passwords: basic::Passwords,
     /// When each combination of user and address was last audited, by its hash.
     sessions: Mutex<LruCache<u64, Instant>>,
@@ -160,6 +169,7 @@ impl Authenticator {
             admin_dns,
             cache_time: Duration::from_secs(u64::from(SIGN_IN_CACHE_MINUTES.get(settings)) * 60),
             compiled: ArcSwapOption::empty(),
+            compiling: Mutex::new(()),
             passwords: basic::Passwords::new(settings),
             sessions: Mutex::new(LruCache::sparse(ENTRIES_MAX)),
             session_hasher: RandomState::new(),
@@ -192,10 +202,15 @@ impl Authenticator {
     }
 
     fn compiled(&self, document: &Arc<SecurityDocument>) -> Arc<Compiled> {
+        let current = || self.compiled.load_full().filter(|compiled| Arc::ptr_eq(&compiled.document, document));
+        current().unwrap_or_else(|| {
+            let _compiling = self.compiling.lock();
+            current().unwrap_or_else(|| self.compile(document))
+        })
+    }
+
+    fn compile(&self, document: &Arc<SecurityDocument>) -> Arc<Compiled> {
         let before = self.compiled.load_full();
-        if let Some(current) = before.as_ref().filter(|before| Arc::ptr_eq(&before.document, document)) {
-            return Arc::clone(current);
-        }
         let is_alike =
             |old: &SecurityDocument| old.config == document.config && old.admits_own_administrator == document.admits_own_administrator;
         let config = match &before {
@@ -205,6 +220,7 @@ impl Authenticator {
                 if document.admits_own_administrator {
                     config.admit_own_administrator();
                 }
+                config.keep_keys_in(&PathBuf::from(DATA_PATH.get(&self.settings)).join(key_files::FOLDER));
                 config.unusable.iter().for_each(|problem| log::warn!(%problem, "a part of the sign-in configuration is not used"));
                 Arc::new(config)
             }

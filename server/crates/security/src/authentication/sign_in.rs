@@ -2,7 +2,10 @@
 
 use super::basic::{Basic, Miss, internal_user};
 use super::config::{Backend, Domain, Method};
+use super::jwt::TokenUser;
+use super::missing_roles::{MissingRolesLog, NoBackendRoles};
 use super::{Authenticator, Compiled, Rejection, Request, SignedIn, credentials, token_hash};
+use crate::access::AccessControl;
 use crate::audit::{self, IMPERSONATED_BY};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -24,6 +27,14 @@ struct Identity<'a> {
     user: User,
     domain: &'a str,
     parameter: Option<String>,
+    /// For a JWT: the log of its domain, and why it gives no backend roles if it gives none.
+    missing_roles: Option<(&'a MissingRolesLog, Option<NoBackendRoles>)>,
+}
+
+impl<'a> Identity<'a> {
+    fn new(user: User, domain: &'a str) -> Self {
+        Self { user, domain, parameter: None, missing_roles: None }
+    }
 }
 
 /// A failed sign-in.
@@ -43,7 +54,8 @@ impl Authenticator {
     /// # Errors
     /// The request is rejected. The audit log has the reason.
     #[tandem_common::boxed]
-    pub async fn sign_in(&self, cluster: &ClusterService, tasks: &Tasks, request: &dyn Request) -> Result<SignedIn, Rejection> {
+    pub async fn sign_in(&self, access: &AccessControl, tasks: &Tasks, request: &dyn Request) -> Result<SignedIn, Rejection> {
+        let cluster = &access.cluster;
         let mut state = cluster.state();
         if state.security.is_none() || !cluster.has_joined() {
             state = Box::pin(started(cluster)).await;
@@ -62,7 +74,7 @@ impl Authenticator {
         }
         let identity = if let Some(subject) = request.certificate().filter(|subject| self.is_admin_dn(subject)) {
             let user = User { name: subject.to_owned(), kind: UserKind::Admin, ..User::default() };
-            Identity { user, domain: "admin_certificate", parameter: None }
+            Identity::new(user, "admin_certificate")
         } else {
             let compiled = compiled.as_deref().ok_or(Rejection::NotInitialized)?;
             match self.identify(cluster, tasks, compiled, request, address, forwarded.is_some()).await {
@@ -86,6 +98,11 @@ impl Authenticator {
         if let Some(account) = &mut user.account {
             account.cluster.clone_from(&state.cluster_uuid);
         }
+        if let Some((log, cause)) = identity.missing_roles
+            && !user.attributes.contains_key(IMPERSONATED_BY)
+        {
+            log.check(access, identity.domain, &user, cause);
+        }
         if self.begins_session(&user, identity.domain) {
             audit::authenticated(&state, line, &user, identity.domain);
         }
@@ -107,14 +124,14 @@ impl Authenticator {
         let mut failure = Failure { rejection, name: None, wrong: None, is_unchecked: false };
         if let Some(token) = credentials(authorization, "ApiKey") {
             return match token_user(compiled, token) {
-                Ok(user) => Ok(Identity { user, domain: "api_token", parameter: None }),
+                Ok(user) => Ok(Identity::new(user, "api_token")),
                 Err(reason) => Err(Failure { wrong: Some(reason.to_owned()), ..failure }),
             };
         }
         let basic = Basic::parse(authorization);
         let may_be_anonymous = config.allows_anonymous && request.headers("authorization").is_empty();
         for domain in &config.domains {
-            let found = |user| Ok(Identity { user, domain: domain.name.as_str(), parameter: None });
+            let found = |user| Ok(Identity::new(user, domain.name.as_str()));
             match (&domain.method, &basic) {
                 // The first of these domains has tried the password in all of them.
                 (Method::Basic(_), Some(_)) if failure.name.is_some() => continue,
@@ -126,7 +143,7 @@ impl Authenticator {
                     match self.check_password(cluster, tasks, compiled, basic, address).await {
                         Ok(Ok((user, position))) => {
                             let domain = config.domains.get(position).unwrap_or(domain);
-                            return Ok(Identity { user, domain: domain.name.as_str(), parameter: None });
+                            return Ok(Identity::new(user, domain.name.as_str()));
                         }
                         Ok(Err(Miss::Wrong)) => failure.wrong = Some("unknown user or wrong password".into()),
                         Ok(Err(Miss::Unchecked)) => failure.is_unchecked = true,
@@ -138,7 +155,10 @@ impl Authenticator {
                 (Method::Token(issuer), _) => {
                     if let Some((token, parameter)) = issuer.token(request) {
                         match Box::pin(issuer.user(token)).await {
-                            Ok(user) => return Ok(Identity { user, domain: domain.name.as_str(), parameter }),
+                            Ok(TokenUser { user, no_backend_roles }) => {
+                                let missing_roles = Some((&issuer.missing_roles, no_backend_roles));
+                                return Ok(Identity { user, domain: domain.name.as_str(), parameter, missing_roles });
+                            }
                             Err(reason) => failure.wrong = Some(format!("[{}]: {reason}", domain.name)),
                         }
                         continue;
@@ -163,7 +183,7 @@ impl Authenticator {
         if may_be_anonymous && failure.wrong.is_none() {
             let backend_roles = ["opendistro_security_anonymous_backendrole".to_owned()].into();
             let user = User { name: "opendistro_security_anonymous".into(), backend_roles, ..User::default() };
-            return Ok(Identity { user, domain: "anonymous", parameter: None });
+            return Ok(Identity::new(user, "anonymous"));
         }
         Err(failure)
     }

@@ -39,15 +39,16 @@ pub(super) async fn run(services: &CcrServices, mut plan: Plan, mut heard: Heard
         Ok(failures) => failures,
         Err(error) => return (Trials { own_error: Some(error.to_string()), ..Trials::default() }, heard),
     };
-    if !failures.is_empty() && matches!(asked, Ok(true)) {
-        asked = ask_outcomes(services, &plan, &failures, &mut heard).await;
+    let compared: Vec<&Trial> = failures.keys().filter(|trial| trial.kind.is_compared()).collect();
+    if !compared.is_empty() && matches!(asked, Ok(true)) {
+        asked = ask_outcomes(services, &plan, &compared, &mut heard).await;
     }
     let leader = if asked.is_ok() { Leader::Answers } else { Leader::IsAway };
     let archive_problem = if plan.is_standby { archive::run(services, leader).await } else { None };
     let result = Trials {
         archive_problem,
         count: all.len(),
-        is_compared: matches!(asked, Ok(true)) && failures.keys().all(|trial| heard.outcomes.contains_key(trial)),
+        is_compared: matches!(asked, Ok(true)) && compared.iter().all(|trial| heard.outcomes.contains_key(*trial)),
         failed: counted(&failures, &heard.outcomes),
         leader_error: asked.err().map(|error| error.to_string()),
         ..Trials::default()
@@ -74,9 +75,9 @@ async fn ask_needs(services: &CcrServices, plan: &Plan, heard: &mut Heard) -> Re
 }
 
 #[tandem_common::boxed]
-async fn ask_outcomes(services: &CcrServices, plan: &Plan, failures: &Failures, heard: &mut Heard) -> Result<bool> {
+async fn ask_outcomes(services: &CcrServices, plan: &Plan, failed: &[&Trial], heard: &mut Heard) -> Result<bool> {
     let Some(peer) = greet(services, plan, heard).await? else { return Ok(false) };
-    let (failed, mut outcomes): (Vec<&Trial>, _) = (failures.keys().collect(), BTreeMap::new());
+    let mut outcomes = BTreeMap::new();
     for part in failed.chunks(CALL_TRIALS_MAX) {
         let request = RunTrials(plan.role.clone(), part.iter().map(|trial| as_on_leader(plan, trial)).collect());
         let there = call(services, (&plan.scope.alias, &peer), request, WORK_LIMIT).await?;

@@ -4,10 +4,13 @@ use crate::readiness::{groups_from, leaders_of};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use tandem_action::trials::{self, FileUsers, Kind, Trial};
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_following::roles;
+use tandem_security::authentication::config::SignInConfig;
 use tandem_state::definitions::{self, Needed, with_needs};
 use tandem_state::groups::Group;
 use tandem_state::streams::{DataStream, split_backing_name};
@@ -120,6 +123,12 @@ impl Plan {
             }
         }
         trials::sign_in_files(state).into_iter().for_each(|path| self.add(Kind::SignInFile, path));
+        if let Some(config) = sign_in_config(state)
+            && state.feature_level >= feature_level::SIGN_IN_KEYS
+        {
+            let config = SignInConfig::parse(config, Path::new(""));
+            config.domains_with_published_keys().into_iter().for_each(|domain| self.add(Kind::SignInKeys, domain));
+        }
     }
 }
 
@@ -151,12 +160,11 @@ pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
             && is_same(&tried.templates, &now.templates)
             && is_same(&tried.scripts, &now.scripts)
             && is_same(&tried.analysis_files, &now.analysis_files)
-            && trials::sign_in_files(tried) == trials::sign_in_files(now)
-            && signs_in_by_certificate(tried) == signs_in_by_certificate(now))
+            && sign_in_config(tried) == sign_in_config(now))
 }
 
-fn signs_in_by_certificate(state: &ClusterState) -> bool {
-    state.security.as_ref().is_some_and(|document| trials::signs_in_by_certificate(&document.config))
+fn sign_in_config(state: &ClusterState) -> Option<&Value> {
+    state.security.as_ref().map(|document| &document.config)
 }
 
 fn real_indices(state: &ClusterState) -> impl Iterator<Item = &IndexMetadata> {
