@@ -4,6 +4,7 @@
 #   scripts/check/console-check.sh [--browser] [BINARY]
 #
 # It needs Node 20 with npm and its registry. With --browser it also runs the browser tests, in Chromium and against `tandem demo`.
+# The test of single sign-on needs Java 17 or newer, and Maven, which downloads Keycloak (140 MB) once.
 #   CHROMIUM=FILE         the browser, if it is not on the PATH
 #   CONSOLE_SHOTS=FOLDER  keeps screenshots there
 #   CONSOLE_DIST=yes      tests server/web/dist, and not the bundle that BINARY embeds
@@ -41,10 +42,14 @@ if [[ -z $browser ]]; then
 fi
 CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
 [[ -n $CHROMIUM ]] || die "Chromium is missing; install the package chromium, or set CHROMIUM"
+need java "the package default-jre-headless"
+need mvn "the package maven"
 [[ -n $tandem ]] || tandem=$(quick_binary)
 export CHROMIUM CONSOLE_BINARY=$tandem
 
 folder=$(mktemp -d)
+keycloak_folder=$(mktemp -d)
+keycloak=
 stop_demos() {
   for data in "$folder"/*/; do
     [[ ! -d $data ]] || "$tandem" demo --stop --data "$data" >/dev/null || true
@@ -52,7 +57,8 @@ stop_demos() {
 }
 finish() {
   stop_demos
-  rm -rf "$folder"
+  [[ -z $keycloak ]] || { kill -- "-$keycloak" && wait "$keycloak"; } || true
+  rm -rf "$folder" "$keycloak_folder"
 }
 trap finish EXIT
 
@@ -69,10 +75,29 @@ lane() {
     node --test --test-concurrency=1 --test-reporter=spec "${@:2}"
 }
 
+# Starts Keycloak in a process group of its own, and waits until it serves at KEYCLOAK_URL.
+start_keycloak() {
+  local port
+  (cd "$keycloak_folder" && mvn --quiet --batch-mode dependency:copy -DoutputDirectory="$keycloak_folder" \
+    -Dartifact=org.keycloak:keycloak-quarkus-dist:26.0.7:tar.gz) || die "cannot download Keycloak"
+  tar --extract --strip-components=1 --directory "$keycloak_folder" --file "$keycloak_folder"/keycloak-*.tar.gz
+  port=$(node -e 'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(String(s.address().port)); s.close(); })')
+  JAVA_OPTS_KC_HEAP="-Xms64m -Xmx512m" KC_BOOTSTRAP_ADMIN_USERNAME=admin KC_BOOTSTRAP_ADMIN_PASSWORD=admin \
+    setsid "$keycloak_folder/bin/kc.sh" start-dev --http-host=127.0.0.1 --http-port="$port" >"$keycloak_folder/log" 2>&1 &
+  keycloak=$!
+  export KEYCLOAK_URL=http://127.0.0.1:$port
+  for _ in {1..300}; do
+    grep -q 'Listening on' "$keycloak_folder/log" && return
+    kill -0 "$keycloak" || break
+    sleep 1
+  done
+  die "Keycloak has not started: $(tail "$keycloak_folder/log")"
+}
+
 # The tests that kill whole clusters mostly wait, so they run beside the others.
 others=()
 for file in test/*.browser.js; do
-  [[ $file == test/failover.* || $file == test/secured.* || $file == test/protected.* ]] || others+=("$file")
+  [[ $file =~ ^test/(failover|secured|protected|single-sign-on)\. ]] || others+=("$file")
 done
 lane 1 test/failover.browser.js test/secured.browser.js >"$folder/log" 2>&1 &
 beside=$!
@@ -85,5 +110,10 @@ cat "$folder/log"
 stop_demos
 demo_options+=(--protected)
 lane 2 test/protected.browser.js || failed=yes
+
+# So does single sign-on, whose tokens last only seconds. It starts clusters of its own.
+stop_demos
+start_keycloak
+node --test --test-reporter=spec test/single-sign-on.browser.js || failed=yes
 [[ -z $failed ]] || die "browser tests have failed, see above"
 echo "console-check: all is well"

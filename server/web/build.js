@@ -51,8 +51,13 @@ function licenses(inputs) {
   const packages = new Set(inputs.map((input) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(input)?.[1]).filter(Boolean));
   return [...packages]
     .sort()
-    .map((name) => `${name}\n\n${readFileSync(`${root}node_modules/${name}/LICENSE`, "utf8").trim()}\n`)
+    .map((name) => `${name}\n\n${readFileSync(licenseFile(name), "utf8").trim()}\n`)
     .join(`\n${"-".repeat(80)}\n`);
+}
+
+function licenseFile(name) {
+  const plain = `${root}node_modules/${name}/LICENSE`;
+  return existsSync(plain) ? plain : `${plain}.md`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

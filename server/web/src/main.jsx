@@ -18,13 +18,14 @@ import search from "./search/page.jsx";
 import security from "./security/page.jsx";
 import { App } from "./shell/app.jsx";
 import { Fleet } from "./shell/fleet.js";
+import { takeAnswer } from "./shell/openid.js";
 import { followTheme } from "./shell/theme.js";
 import snapshots from "./snapshots/page.jsx";
 import status from "./status/page.jsx";
 
 followTheme();
 const fleet = new Fleet(location.origin);
-fleet.start();
+fleet.start(takeAnswer());
 render(
   <App
     fleet={fleet}

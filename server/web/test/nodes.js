@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { after } from "node:test";
 import { until } from "./harness.js";
 
-const BINARY = process.env.CONSOLE_BINARY ?? "tandem";
+export const BINARY = process.env.CONSOLE_BINARY ?? "tandem";
 
 /** @type {Set<() => Promise<void>>} */
 const running = new Set();
@@ -49,5 +49,5 @@ export async function startSecured(name) {
   execFileSync(BINARY, ["certs", "init", data], { stdio: "ignore" });
   const node = await start(name, { data });
   const password = readFileSync(`${data}/security/admin-password`, "utf8").trim();
-  return { ...node, password, authorization: `Basic ${btoa(`admin:${password}`)}` };
+  return { ...node, data, password, authorization: `Basic ${btoa(`admin:${password}`)}` };
 }

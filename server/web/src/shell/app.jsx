@@ -134,11 +134,8 @@ export function App({ fleet, pages }) {
 }
 
 function Account({ fleet, user }) {
-  const signOut = () => {
-    for (const cluster of fleet.clusters) if (cluster.secured) cluster.signOut();
-  };
   return (
-    <Button kind="quiet" icon="lock" label={`Sign out ${user}`} onClick={signOut}>
+    <Button kind="quiet" icon="lock" label={`Sign out ${user}`} onClick={() => fleet.signOut()}>
       <span class="wide-only">{user}</span>
     </Button>
   );

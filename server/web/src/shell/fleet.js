@@ -6,6 +6,8 @@
 import { ApiError, Cluster, errorOf } from "../lib/api.js";
 import { store, stored } from "../lib/hooks.js";
 import { Observable, repeat } from "../lib/live.js";
+import { describeFailure, redeem } from "./openid.js";
+import { Sessions, sessionKey } from "./sessions.js";
 
 const HEARTBEAT_MILLIS = 1000;
 const PROBE_MILLIS = 2000;
@@ -18,18 +20,26 @@ const PATIENCE = { timeout: 5000 };
 class Member extends Cluster {
   state = "connecting";
   secured = false;
+  /** With single sign-on: the `session`, and the `kind` of its token that this cluster accepts. */
+  signOn;
+  /** Why the user is signed out, if that was not the user's wish. */
+  notice;
 
   constructor(fleet, id, urls) {
     super(urls);
     this.fleet = fleet;
     this.identify(id);
-    this.onUnauthorized = () => this.signOut();
+    // With single sign-on, `request` first tries a new token.
+    this.onUnauthorized = () => this.signOn || this.state === "locked" || this.signOut();
   }
 
   identify(id) {
     this.id = id;
     this.name ||= stored(`name.${id}`, "");
     this.authorization ??= stored(`authorization.${id}`, null, "sessionStorage");
+    const { key, kind } = stored(`sign-on.${id}`, {}, "sessionStorage");
+    const session = this.fleet.sessions.get(key);
+    if (session) this.signOn ??= { session, kind };
   }
 
   /** The name, or an address until that is known. */
@@ -40,23 +50,75 @@ class Member extends Cluster {
   /** A cluster that is only remembered is not asked: something else may be at its address by now. */
   async request(...args) {
     if (this.isRemembered) throw new ApiError(0, "unreachable", `${this.title} does not answer`);
-    return super.request(...args);
+    const { signOn } = this;
+    if (!signOn) return super.request(...args);
+
+    const { session, kind } = signOn;
+    const send = () => {
+      if (this.signOn === signOn) {
+        if (session.hasEnded) this.signOut(session.problem);
+        else this.authorization = session.authorization(kind);
+      }
+      return super.request(...args);
+    };
+    await session.renewIfDue();
+    const sent = session.authorization(kind);
+    let response = await send();
+    if (response.status !== 401 || this.signOn !== signOn) return response;
+
+    // A request that got 401 was not carried out, so it may be repeated.
+    await session.renew();
+    if (session.authorization(kind) !== sent) response = await send();
+    if (response.status === 401 && this.signOn === signOn) this.signOut(session.problem ?? this.#tokenRefusal);
+    return response;
+  }
+
+  get #tokenRefusal() {
+    return `${this.title} does not accept the token of the identity provider. Its audit log says why.`;
   }
 
   /** Checks the credentials, and keeps them until the tab is closed. */
   async signIn(authorization) {
+    const user = await this.#userOf(authorization);
+    if (user === undefined) throw new Error("The cluster does not accept these credentials.");
+    if (this.id !== UNKNOWN_ID) store(`authorization.${this.id}`, authorization, "sessionStorage");
+    await this.#enter(authorization, user);
+  }
+
+  /** Signs in with the first token of a session that the cluster accepts. No cluster gets a token unless the user has chosen it. */
+  async signInWith(session) {
+    for (const kind of session.tokenKinds) {
+      const authorization = session.authorization(kind);
+      const user = await this.#userOf(authorization);
+      if (user === undefined) continue;
+      store(`sign-on.${this.id}`, { key: sessionKey(session.client), kind }, "sessionStorage");
+      this.signOn = { session, kind };
+      return this.#enter(authorization, user);
+    }
+    // The next attempt then gets new tokens, which matters once the provider's configuration is corrected.
+    if (!this.fleet.clusters.some((cluster) => cluster.signOn?.session === session)) session.end();
+    throw new Error(this.#tokenRefusal);
+  }
+
+  /** Returns the name of the user with these credentials, or nothing if the cluster refuses them. */
+  async #userOf(authorization) {
     const trial = Object.assign(new Cluster([...this.urls], this.title), { authorization });
     const response = await trial.request("GET", "/_plugins/_security/authinfo");
-    if (response.status === 401) throw new Error("The cluster does not accept these credentials.");
+    if (response.status === 401) return undefined;
     if (!response.ok) throw errorOf(response);
-    if (this.id !== UNKNOWN_ID) store(`authorization.${this.id}`, authorization, "sessionStorage");
-    this.#update({ authorization, user: response.json.user_name, state: "connecting" });
+    return response.json.user_name;
+  }
+
+  async #enter(authorization, user) {
+    this.#update({ authorization, user, state: "connecting", notice: undefined });
     await this.heartbeat();
   }
 
-  signOut() {
+  signOut(notice) {
     store(`authorization.${this.id}`, null, "sessionStorage");
-    this.#update({ authorization: null, user: undefined, health: undefined, state: "locked", secured: true });
+    store(`sign-on.${this.id}`, null, "sessionStorage");
+    this.signOn = undefined;
+    this.#update({ authorization: null, user: undefined, health: undefined, state: "locked", secured: true, notice });
   }
 
   async heartbeat() {
@@ -90,6 +152,9 @@ export class Fleet extends Observable {
   config;
   /** The URLs that were asked, and have not answered since the page was loaded. */
   silent = new Set();
+  sessions = new Sessions();
+  /** After the return from a provider: the id of the `cluster` that the sign-in is for, and the promise of its `outcome`. */
+  #arrival;
 
   constructor(origin) {
     super();
@@ -113,10 +178,34 @@ export class Fleet extends Observable {
     return cluster.name && this.clusters.filter(({ name }) => name === cluster.name).length === 1 ? cluster.name : cluster.id;
   }
 
-  async start() {
+  /** `returned` is the answer of an OpenID provider, if one has sent the browser here. */
+  async start(returned) {
+    if (returned) {
+      const { attempt, answer } = returned;
+      const outcome = redeem(attempt, answer).then(
+        (tokens) => ({ session: this.sessions.add(attempt.client, tokens) }),
+        (error) => ({ failure: describeFailure(error) }),
+      );
+      this.#arrival = { cluster: attempt.cluster, outcome };
+    }
     const origin = this.home.url;
     const configured = new AbortController();
     await repeat(PROBE_MILLIS, () => this.#configure(origin, configured), configured.signal);
+  }
+
+  /** Signs out of all clusters, and then out of the identity provider. */
+  async signOut() {
+    // The provider sends the browser back to a console, which must be one that still runs.
+    const survivor = this.home.state === "down" && this.clusters.find((cluster) => cluster.state === "up");
+    const secured = this.clusters.filter((cluster) => cluster.secured);
+    for (const cluster of secured) cluster.signOut();
+    try {
+      const providerPage = await this.sessions.endAll(survivor ? survivor.url : location.origin);
+      if (providerPage) location.assign(providerPage);
+    } catch {
+      const notice = "You are signed out here. The identity provider does not answer, so its own session may still be open.";
+      for (const cluster of secured) if (cluster.state === "locked") cluster.signOut(notice);
+    }
   }
 
   async #configure(origin, done) {
@@ -175,7 +264,12 @@ export class Fleet extends Observable {
     this.#watch(added);
   }
 
-  #watch(cluster) {
+  async #watch(cluster) {
+    if (this.#arrival?.cluster === cluster.id) {
+      const { session, failure } = await this.#arrival.outcome;
+      if (session) await cluster.signInWith(session).catch((error) => cluster.signOut(error.message));
+      else cluster.signOut(failure);
+    }
     repeat(HEARTBEAT_MILLIS, () => cluster.heartbeat());
   }
 }

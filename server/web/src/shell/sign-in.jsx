@@ -1,8 +1,9 @@
-// Signing in to one cluster, with a password or a token.
+// Signing in to one cluster, with a password, a token or single sign-on.
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../lib/hooks.js";
 import { Button, Dialog, ErrorNote, Field, Note, Panel } from "../ui/index.js";
+import { SingleSignOn } from "./single-sign-on.jsx";
 
 /** Returns the `Authorization` header for the form's values. A JWT has two dots; anything else is an API token. */
 function authorizationOf({ user, password, token }) {
@@ -26,6 +27,12 @@ function SignInForm({ cluster, onDone }) {
   return (
     <form ref={form} class="stack" onSubmit={submit}>
       {isExposed && <Note tone="warn">This connection has no TLS: others on the network can read what you send.</Note>}
+      {cluster.notice && (
+        <Note tone="warn" role="alert">
+          {cluster.notice}
+        </Note>
+      )}
+      <SingleSignOn cluster={cluster} onDone={onDone} />
       {usesToken ? (
         <Field label="Token" hint="An API token or a JWT">
           <input name="token" type="password" required autocomplete="off" />
