@@ -8,7 +8,7 @@ use crate::groups::{clusters, definition, syncing};
 const KEYS: [&str; 3] = ["index.number_of_replicas", "index.refresh_interval", "index.max_result_window"];
 
 fn values(node: &TestNode) -> Value {
-    let settings = get(node, "/shop-a/_settings?flat_settings=true")["shop-a"]["settings"].take();
+    let settings = get(node, "/shop-a/_settings?flat_settings=true&local=true")["shop-a"]["settings"].take();
     KEYS.iter().map(|key| settings[key].clone()).collect()
 }
 

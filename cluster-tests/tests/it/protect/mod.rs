@@ -15,6 +15,7 @@ mod removal;
 mod resync;
 mod retention;
 mod revocation;
+mod same_answers;
 mod silent_link;
 mod status;
 

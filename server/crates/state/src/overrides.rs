@@ -5,13 +5,13 @@
 //! [another rule](crate::node_filters): no value of an overridden filter is shared.
 
 use crate::groups::Group;
-use crate::node_filters::is_filter;
+use crate::node_filters::{is_filter, names_nodes, overridden};
 use crate::{ClusterState, IndexMetadata, ReplicationEntry};
 use std::borrow::Cow;
 use std::sync::Arc;
 use tandem_common::Settings;
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY_ALLOW_DELETE, LEADER_INDEX, NUMBER_OF_REPLICAS};
 
 impl IndexMetadata {
     /// Returns the index as other clusters see it, which is without the overrides of this cluster.
@@ -23,6 +23,24 @@ impl IndexMetadata {
         let values = std::mem::take(&mut shared.shared_settings);
         Arc::make_mut(&mut shared.settings).apply(&values);
         Cow::Owned(shared)
+    }
+
+    /// Returns a follower as its leader is, as far as the follower knows: without its overrides, its own filters and blocks, and the mark of
+    /// a follower, and with the write aliases of the leader. An index that is created from these settings is like the leader's.
+    pub fn like_its_leader(&self, entry: &ReplicationEntry) -> Self {
+        let mut shown = self.without_overrides().into_owned();
+        let own_filters = overridden(&entry.overrides);
+        let is_own = |key: &str| {
+            [LEADER_INDEX.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key].contains(&key)
+                || names_nodes(key)
+                || own_filters.iter().any(|own| own == key)
+        };
+        let shared = shown.settings.iter().filter(|(key, _)| !is_own(key)).map(|(key, value)| (key.to_owned(), value.clone()));
+        shown.settings = Arc::new(shared.collect());
+        for alias in shown.aliases.values_mut().filter(|alias| alias.writes_when_promoted) {
+            alias.is_write_index = Some(true);
+        }
+        shown
     }
 
     /// Takes over the overrides of the index from which this one is made, where it has the same value.

@@ -1,6 +1,7 @@
 //! `indices:admin/aliases`, `indices:admin/aliases/get`.
 
 use super::Acknowledged;
+use super::get_index::View;
 use crate::Services;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -210,7 +211,7 @@ pub struct GetAliasesResponse {
 /// # Errors
 /// No such index.
 #[tandem_common::boxed]
-pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> Result<GetAliasesResponse> {
+pub async fn get(services: &Services, indices: IndexNames, names: &[String], view: View) -> Result<GetAliasesResponse> {
     let all = names.is_empty() || names.iter().any(|name| name == "_all");
     let mut response = GetAliasesResponse::default();
     let parts = NamePart::read(names);
@@ -222,6 +223,7 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> 
         found.extend(rehearsals.flat_map(|rehearsal| state.branch_of(rehearsal)).cloned());
     }
     for index in &found {
+        let index = view.of(&state, index);
         let asked = index.aliases.iter().filter(|(alias, _)| all || is_asked_for(&parts, alias));
         let matching: BTreeMap<String, AliasMetadata> = asked.map(|(name, alias)| (name.clone(), alias.clone())).collect();
         if names.is_empty() || !matching.is_empty() {

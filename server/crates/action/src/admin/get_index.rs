@@ -2,11 +2,32 @@
 
 use crate::Services;
 use serde_json::{Map, Value};
+use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::of_index;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata};
+
+/// Whose settings and aliases a standby shows. They differ by its overrides, and by what marks a follower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum View {
+    /// Those of the leader, if the standby forwards requests. An application must be able to create an index from what it has read at either
+    /// address.
+    Pair,
+    /// Its own.
+    Local,
+}
+
+impl View {
+    pub(super) fn of(self, state: &ClusterState, index: &Arc<IndexMetadata>) -> Arc<IndexMetadata> {
+        let forwards = state.followed_standby_group().is_some_and(|group| group.options.forward_requests);
+        match state.replications.get(&index.name) {
+            Some(entry) if self == View::Pair && forwards && state.is_standby_member(&index.name) => Arc::new(index.like_its_leader(entry)),
+            _ => Arc::clone(index),
+        }
+    }
+}
 
 /// The aliases, mappings and settings of one index.
 #[derive(Clone, Debug)]
@@ -35,10 +56,10 @@ impl IndexDescription {
 /// # Errors
 /// `index_not_found_exception`.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, _context: &Context, indices: IndexNames) -> Result<Vec<IndexDescription>> {
+pub async fn execute(services: &Services, _context: &Context, indices: IndexNames, view: View) -> Result<Vec<IndexDescription>> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Metadata)?;
-    Ok(found.iter().map(|index| describe(&state, index)).collect())
+    Ok(found.iter().map(|index| describe(&state, &view.of(&state, index))).collect())
 }
 
 fn describe(state: &ClusterState, index: &IndexMetadata) -> IndexDescription {

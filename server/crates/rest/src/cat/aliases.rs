@@ -29,7 +29,7 @@ async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name"))).await?;
+    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name")), call.view()?).await?;
     let shown = |text: Option<String>| Cell::Text(text.unwrap_or_else(|| "-".to_owned()));
     let mut rows = Vec::new();
     for (index, aliases) in found.indices {

@@ -12,6 +12,7 @@ use http::header::CONTENT_TYPE;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::time::Duration;
+use tandem_action::admin::get_index::View;
 use tandem_action::memory::Permit;
 use tandem_action::{RefreshPolicy, tenants};
 use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT, FollowerWaits};
@@ -192,6 +193,11 @@ impl Call {
             Some("wait_for") => Ok(RefreshPolicy::WaitFor),
             Some(other) => Err(Error::illegal_argument(format!("Unknown value for refresh: [{other}]."))),
         }
+    }
+
+    /// Returns whose metadata a standby shows: with `local` its own.
+    pub(crate) fn view(&self) -> Result<View> {
+        Ok(if self.params.bool("local", false)? { View::Local } else { View::Pair })
     }
 
     /// Returns `wait_for_active_shards`: `all` or a number. It is validated here, before the request has any effect.

@@ -39,7 +39,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
-    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name"))).await?;
+    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name")), call.view()?).await?;
     let mut body = Map::new();
     let status = if found.missing.is_empty() { 200 } else { 404 };
     if !found.missing.is_empty() {

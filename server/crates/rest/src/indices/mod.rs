@@ -132,7 +132,7 @@ async fn get(app: App, call: Call) -> Result<Response> {
         return replication::metrics::metrics(app, call).await;
     }
     let indices = refuse_underscore(call.indices(IndicesOptions::default())?)?;
-    let found = get_index::execute(&app.services, &call.context, indices).await?;
+    let found = get_index::execute(&app.services, &call.context, indices, call.view()?).await?;
     let flat = call.params.bool("flat_settings", false)?;
     let with_defaults = call.params.bool("include_defaults", false)?;
     let shown = |index: &IndexDescription| {
@@ -157,7 +157,7 @@ async fn delete(app: App, mut call: Call) -> Result<Response> {
 }
 
 async fn mapping(app: App, call: Call) -> Result<Response> {
-    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
+    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, call.view()?).await?;
     let shown = |index: &IndexDescription| (index.index.clone(), json!({"mappings": index.mappings}));
     Response::ok(&found.iter().map(shown).collect::<Map<_, _>>())
 }

@@ -46,7 +46,7 @@ pub(crate) fn shown(settings: &Settings, flat: bool) -> Value {
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
-    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
+    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, call.view()?).await?;
     let names = split_list(call.value("name"));
     let flat = call.params.bool("flat_settings", false)?;
     let with_defaults = call.params.bool("include_defaults", false)?;
