@@ -3,6 +3,8 @@
 use super::{clock, simulation};
 use crate::log;
 use crate::outside::Outside;
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
@@ -15,6 +17,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The pause after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// How long an address of a name may be silent before the next one is tried too.
+const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
 
 /// How long a name server may take.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(30);
@@ -144,7 +149,26 @@ pub async fn connect_to_server(address: &str) -> io::Result<std::net::TcpStream>
 }
 
 async fn connect_by(lookups: &'static Outside, address: &str) -> io::Result<tokio::net::TcpStream> {
-    tokio::net::TcpStream::connect(look_up(lookups, address).await?.as_slice()).await
+    connect_to_any(look_up(lookups, address).await?).await
+}
+
+/// Connects to the first of the addresses that answers. One may be silent, as a lost zone of a load balancer is, so the next is tried after a
+/// moment while the earlier attempts go on (RFC 8305).
+async fn connect_to_any(addresses: Vec<SocketAddr>) -> io::Result<tokio::net::TcpStream> {
+    let mut untried = addresses.into_iter();
+    let mut attempts = FuturesUnordered::new();
+    let mut failure = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    loop {
+        attempts.extend(untried.next().map(tokio::net::TcpStream::connect));
+        let ended =
+            if untried.len() == 0 { Some(attempts.next().await) } else { clock::timeout(NEXT_ADDRESS_DELAY, attempts.next()).await };
+        match ended {
+            Some(Some(Ok(stream))) => return Ok(stream),
+            Some(Some(Err(error))) => failure = error,
+            Some(None) => return Err(failure),
+            None => {}
+        }
+    }
 }
 
 async fn look_up(lookups: &'static Outside, address: &str) -> io::Result<Vec<SocketAddr>> {
@@ -392,5 +416,37 @@ impl AsyncWrite for TcpStream {
             Connected::Real(stream) => stream.is_write_vectored(),
             Connected::Simulated(stream) => stream.is_write_vectored(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a listener whose queue is full, so that the kernel answers no further connection, and what fills it.
+    async fn silent() -> (tokio::net::TcpListener, Vec<tokio::net::TcpStream>) {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let listener = socket.listen(1).unwrap();
+        let mut queued = Vec::new();
+        while let Some(stream) = clock::timeout(NEXT_ADDRESS_DELAY, tokio::net::TcpStream::connect(listener.local_addr().unwrap())).await {
+            queued.push(stream.unwrap());
+        }
+        (listener, queued)
+    }
+
+    #[tokio::test]
+    async fn a_name_is_reached_behind_a_silent_address_and_one_that_refuses() {
+        let (silent, _queued) = silent().await;
+        let bound = tokio::net::TcpSocket::new_v4().unwrap();
+        bound.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let refusing = bound.local_addr().unwrap();
+        let sound = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+
+        let addresses = vec![silent.local_addr().unwrap(), refusing, sound.local_addr().unwrap()];
+        let stream = clock::timeout(Duration::from_secs(20), connect_to_any(addresses)).await.unwrap().unwrap();
+        assert_eq!(stream.peer_addr().unwrap(), sound.local_addr().unwrap());
+        assert_eq!(connect_to_any(vec![refusing, refusing]).await.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
+        assert_eq!(connect_to_any(Vec::new()).await.unwrap_err().kind(), io::ErrorKind::NotFound);
     }
 }
