@@ -1,6 +1,7 @@
 //! A container of Azure Blob Storage.
 
 use super::client::{self, Client, base_of, check_label, read_secret, url_of};
+use super::renewal::outlasting_failures;
 use super::transport::{FEW_RETRIES, RETRIES, Server, Transport};
 use super::{Variables, s3, token_file, unusable};
 use crate::store::required;
@@ -61,7 +62,7 @@ pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>
         }
     };
     let file = variable("AZURE_FEDERATED_TOKEN_FILE").filter(|_| client.word(&AZURE_CREDENTIALS_SOURCE) == "web_identity");
-    let credentials = token_file::guarded(Arc::clone(source.build().map_err(unusable)?.credentials()), file);
+    let credentials = outlasting_failures(token_file::guarded(Arc::clone(source.build().map_err(unusable)?.credentials()), file));
     let transport = Transport::new(http, Server::Azure(Arc::clone(&credentials), account));
     let builder = builder.with_credentials(credentials).with_skip_signature(true).with_retry(RETRIES);
     let blobs = builder.with_http_connector(transport.clone()).build().map_err(unusable)?;

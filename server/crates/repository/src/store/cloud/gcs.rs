@@ -1,6 +1,7 @@
 //! A bucket of Google Cloud Storage.
 
 use super::client::{self, Client, base_of, check_label, url_of};
+use super::renewal::outlasting_failures;
 use super::transport::{FEW_RETRIES, RETRIES, Server, Transport};
 use super::{Variables, unusable};
 use crate::store::required;
@@ -25,7 +26,7 @@ pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>
         })?;
         source.with_application_credentials(file).with_http_connector(Transport::new(http.clone(), Server::Credentials))
     };
-    let mut builder = builder.with_credentials(Arc::clone(source.build().map_err(unusable)?.credentials()));
+    let mut builder = builder.with_credentials(outlasting_failures(Arc::clone(source.build().map_err(unusable)?.credentials())));
     if let Some(endpoint) = client.text(&GCS_ENDPOINT) {
         builder = builder.with_base_url(&base_of(&url_of(&endpoint, "https")?));
     }

@@ -11,6 +11,7 @@ mod azure;
 mod client;
 mod gcs;
 mod hedge;
+mod renewal;
 mod s3;
 mod s3_credentials;
 mod token_file;

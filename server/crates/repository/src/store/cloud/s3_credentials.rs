@@ -1,6 +1,7 @@
 //! The credentials of an S3 client: keys, or those of a role.
 
 use super::client::{Client, DEFAULT_CLIENT, base_of, url_of};
+use super::renewal::outlasting_failures;
 use super::transport::{FEW_RETRIES, Server, Transport};
 use super::{Variables, failed, token_file, unusable};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential, AwsCredentialProvider};
@@ -84,7 +85,8 @@ impl Credentials {
             }
             _ => return Ok(Self::keys(client, variable)),
         };
-        Ok(Self::Role(token_file::guarded(Arc::clone(builder.build().map_err(unusable)?.credentials()), file)))
+        let provider = token_file::guarded(Arc::clone(builder.build().map_err(unusable)?.credentials()), file);
+        Ok(Self::Role(outlasting_failures(provider)))
     }
 
     fn keys(client: &Client<'_>, variable: Variables<'_>) -> Self {

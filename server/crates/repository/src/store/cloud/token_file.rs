@@ -2,6 +2,7 @@
 //!
 //! The library reads such a file on whichever thread asks it for credentials, so it is asked on a thread of its own.
 
+use super::renewal::Provider;
 use object_store::CredentialProvider;
 use parking_lot::Mutex;
 use std::fmt::Debug;
@@ -13,8 +14,6 @@ use tokio::runtime::Handle;
 
 /// How long a credential is reused without asking the library, which renews one minutes before it expires.
 const REUSED_FOR: Duration = Duration::from_secs(30);
-
-type Provider<T> = Arc<dyn CredentialProvider<Credential = T>>;
 
 /// Wraps a provider that reads `file`. One that reads none is returned as it is.
 pub(super) fn guarded<T: Debug + Send + Sync + 'static>(provider: Provider<T>, file: Option<String>) -> Provider<T> {
