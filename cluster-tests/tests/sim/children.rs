@@ -1,6 +1,8 @@
 //! Runs each simulation in its own process, so that its result depends only on the seed and not on earlier runs.
 
 use crate::run::Outcome;
+use nix::time::clock_getcpuclockid;
+use nix::unistd::Pid;
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,10 +14,10 @@ use tandem_cluster_tests::chaos::regions::Counts;
 pub(crate) const SEED_VARIABLE: &str = "TANDEM_SIM_SEED";
 /// Names the file that the outcome is written to.
 pub(crate) const OUTCOME_VARIABLE: &str = "TANDEM_SIM_OUTCOME";
-/// The number of concurrent processes: the processor count of the project's smallest machine.
-const AT_ONCE: usize = 2;
-/// The timeout after which a process is killed.
-const LIMIT: Duration = Duration::from_secs(180);
+/// The CPU time after which a process is killed. Wall time would depend on the load of the machine.
+const CPU_LIMIT: Duration = Duration::from_secs(180);
+/// For how long a process may use no CPU time at all. A simulation never waits, so it has deadlocked by then.
+const IDLE_LIMIT: Duration = Duration::from_secs(120);
 /// The interval at which a process is polled.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 /// How many lines of a trace or of a process's output are shown.
@@ -117,24 +119,28 @@ pub(crate) fn run_with(seed: u64, variables: &[(&str, &str)]) -> Child {
 
 /// Runs the single-seed test once a processor is free.
 pub(crate) fn run_test(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
-    run_test_within(LIMIT, test, seed, variables)
+    run_test_within(CPU_LIMIT, test, seed, variables)
 }
 
-/// Like `run_test`, with another timeout.
-pub(crate) fn run_test_within(timeout: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
+fn processors() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+/// Like `run_test`, with another limit of CPU time.
+pub(crate) fn run_test_within(cpu_limit: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let (count, changed) = &RUNNING;
     let mut running = changed
-        .wait_while(count.lock().unwrap_or_else(PoisonError::into_inner), |running| *running >= AT_ONCE)
+        .wait_while(count.lock().unwrap_or_else(PoisonError::into_inner), |running| *running >= processors())
         .unwrap_or_else(PoisonError::into_inner);
     *running += 1;
     drop(running);
-    let child = run_now(timeout, test, seed, variables);
+    let child = run_now(cpu_limit, test, seed, variables);
     *count.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
     changed.notify_one();
     child
 }
 
-fn run_now(timeout: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
+fn run_now(cpu_limit: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let folder = tempfile::tempdir().unwrap();
     let (outcome, said) = (folder.path().join("outcome"), folder.path().join("said"));
     let mut process = Command::new(std::env::current_exe().unwrap())
@@ -147,22 +153,46 @@ fn run_now(timeout: Duration, test: &str, seed: u64, variables: &[(&str, &str)])
         .stderr(std::fs::File::create(&said).unwrap())
         .spawn()
         .unwrap();
-    let began = Instant::now();
+    let killed_for = wait_within(&mut process, cpu_limit);
+    let text = std::fs::read_to_string(&outcome).unwrap_or_default();
+    let mut child = Child::read(seed, &text, std::fs::read_to_string(&said).unwrap_or_default());
+    child.wrong.extend(killed_for);
+    child
+}
+
+/// Waits for a process. If it had to be killed, returns why.
+fn wait_within(process: &mut std::process::Child, cpu_limit: Duration) -> Option<String> {
+    let clock = clock_getcpuclockid(Pid::from_raw(process.id().try_into().unwrap())).unwrap();
+    let (mut used, mut last_busy) = (Duration::ZERO, Instant::now());
     while process.try_wait().unwrap().is_none() {
-        if began.elapsed() > timeout {
+        // The clock is gone once the process has ended.
+        let now_used = clock.now().map_or(used, Duration::from);
+        if now_used > used {
+            (used, last_busy) = (now_used, Instant::now());
+        }
+        if used > cpu_limit || last_busy.elapsed() > IDLE_LIMIT {
             process.kill().unwrap();
+            process.wait().unwrap();
+            return Some(format!("it was killed after {used:.0?} of CPU time, and {:.0?} without any", last_busy.elapsed()));
         }
         std::thread::sleep(LOOK_INTERVAL);
     }
-    let text = std::fs::read_to_string(&outcome).unwrap_or_default();
-    Child::read(seed, &text, std::fs::read_to_string(&said).unwrap_or_default())
+    None
+}
+
+#[test]
+fn a_process_is_bounded_by_its_cpu_time_and_not_by_the_time_that_it_waits() {
+    let limit = Duration::from_millis(200);
+    let start = |script: &str| Command::new("sh").args(["-c", script]).spawn().unwrap();
+    assert_eq!(wait_within(&mut start("sleep 0.6"), limit), None);
+    assert!(wait_within(&mut start("while :; do :; done"), limit).is_some());
 }
 
 /// Calls a function for each of many seeds, with one thread per processor. The results are unordered.
 pub(crate) fn in_turn<T: Send>(seeds: &[u64], work: impl Fn(u64) -> T + Sync) -> Vec<T> {
     let next = AtomicUsize::new(0);
     let take_turns = |_| std::iter::from_fn(|| seeds.get(next.fetch_add(1, Ordering::Relaxed))).map(|seed| work(*seed)).collect::<Vec<T>>();
-    side_by_side(0..AT_ONCE as u64, take_turns).into_iter().flatten().collect()
+    side_by_side(0..processors() as u64, take_turns).into_iter().flatten().collect()
 }
 
 /// Calls a function for all seeds concurrently, limited by the number of processors.

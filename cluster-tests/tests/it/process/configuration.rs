@@ -32,6 +32,7 @@ impl Place {
     fn command(&self) -> Command {
         let mut command = Command::new(NODE);
         command.current_dir(self.folder.path()).env_clear().envs(self.variables.clone());
+        command.envs(std::env::vars().filter(|(name, _)| name == "TANDEM_TEST_BINARY"));
         command
     }
 

@@ -13,7 +13,7 @@ const ONE_SEED: &str = "regions::gray::one_gray_seed";
 /// How many seeds the nightly test runs for each fault.
 const SEEDS_PER_FAULT: usize = 5;
 /// A run simulates minutes, with up to seven nodes.
-const RUN_TIMEOUT: Duration = Duration::from_secs(900);
+const CPU_LIMIT: Duration = Duration::from_secs(900);
 
 #[test]
 #[ignore = "subprocess"]
@@ -23,7 +23,7 @@ fn one_gray_seed() {
 
 fn assert_survived(seeds: &[u64]) {
     let outcomes = children::in_turn(seeds, |seed| {
-        let child = children::run_test_within(RUN_TIMEOUT, ONE_SEED, seed, &[]);
+        let child = children::run_test_within(CPU_LIMIT, ONE_SEED, seed, &[]);
         let summary = child.trace.lines().rfind(|line| line.contains("writes paused"));
         eprintln!("seed {seed}: {}", child.wrong.first().map(String::as_str).or(summary).unwrap_or_default());
         (!child.wrong.is_empty()).then(|| (seed, child.told()))
