@@ -206,6 +206,9 @@ pub struct WatchGroupResponse {
     /// For a group with the option `standby`: the definitions of the kinds whose digests differ from the caller's, in JSON.
     #[prost(bytes = "bytes", tag = "16")]
     pub definitions: ::prost::bytes::Bytes,
+    /// The name of the other cluster of this cluster's pair; empty if it is in none, or if that is the caller.
+    #[prost(string, tag = "26")]
+    pub partner: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GroupIndex {

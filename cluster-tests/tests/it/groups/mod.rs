@@ -4,6 +4,7 @@ mod crash;
 mod failback;
 mod moments;
 mod secured;
+mod third_region;
 
 use crate::NODE;
 use serde_json::{Value, json};

@@ -150,3 +150,5 @@ pub const DISK_USAGE: u32 = 13;
 pub const SIGN_IN_KEYS: u32 = 13;
 /// An online reindex of several indices, one after the other, and the time since which one waits.
 pub const ALTER_QUEUES: u32 = 13;
+/// A group knows the other cluster of its leader's pair, and takes its members along to another connection.
+pub const THIRD_REGIONS: u32 = 13;

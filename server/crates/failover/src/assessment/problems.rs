@@ -219,12 +219,18 @@ impl Finder<'_> {
                 )
             } else if self.assessment.failover.would_happen {
                 format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
+            } else if let Some(partner) = &group.leaders_partner {
+                format!(
+                    "Check that {peer} runs, and the network to its transport port. If it is lost, {partner} is the cluster to fail over to. \
+                     Then connect {here} to {partner}, and follow that with `tandem replication group edit {} --from CONNECTION` at {here}.",
+                    quoted(&group.name)
+                )
             } else {
                 format!("Check that {peer} runs, and the network to its transport port. If it is lost, fail over.")
             };
             self.list.add(Critical, "leader_unreachable", &format!("{here} does not reach its leader {peer}: {error}"), &advice);
             let may_be_running = is_refused || self.seen.lease.is_cut_off_from_holder || self.reaches_no_voter();
-            if !self.assessment.failover.would_happen && !may_be_running {
+            if !self.assessment.failover.would_happen && !may_be_running && group.leaders_partner.is_none() {
                 self.promote();
             }
         }

@@ -98,8 +98,7 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         }
         // Such a leader is told nothing, and the group's rule starts the members.
         group.peer = Peer { uuid: there.cluster_uuid, name: there.cluster_name };
-        let put =
-            PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None, lifts_read_only: false };
+        let put = PutGroup { group, replaces: before.map(|before| before.epoch), ..PutGroup::default() };
         return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
     }
     let wish = Some(std::mem::take(&mut group.options.alone_after)).filter(|_| !keeps_alone_after);
@@ -129,14 +128,15 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         }
     }
     let mut replaced = Vec::new();
-    let mut put = PutGroup {
-        group: group.clone(),
-        replaces: before.map(|before| before.epoch),
-        resyncs: Vec::new(),
-        metadata: None,
-        lifts_read_only: false,
-    };
+    let has_other_connection = followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
+    let moves_members = has_other_connection && state.feature_level >= feature_level::THIRD_REGIONS;
+    let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), moves_members, ..PutGroup::default() };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
+        // The command moves the members before it applies the plan, so the plan must see them moved.
+        let mut state = Arc::clone(&state);
+        if moves_members {
+            Arc::make_mut(&mut state).move_members(&group);
+        }
         let mut plan = metadata::first_plan(services, context, &state, &group).await?;
         replaced = std::mem::take(&mut plan.standby).checked(&group)?;
         plan.refusals.first().cloned().map_or(Ok(()), Err)?;

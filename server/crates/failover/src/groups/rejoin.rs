@@ -51,13 +51,8 @@ pub(crate) async fn follow_again(
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
     let plan = metadata::first_plan(services, context, &state, &group).await?;
     metadata::prepare(services, &state, &group, &plan).await?;
-    let put = PutGroup {
-        group: group.clone(),
-        replaces: Some(before.epoch),
-        resyncs: Vec::new(),
-        metadata: Some(Box::new(plan.command)),
-        lifts_read_only: false,
-    };
+    let put =
+        PutGroup { group: group.clone(), replaces: Some(before.epoch), metadata: Some(Box::new(plan.command)), ..PutGroup::default() };
     submit(services, context, GroupCommand::Put(put)).await.map(|_| standby::log_replaced(&group, &plan.standby.replaced))
 }
 

@@ -248,7 +248,7 @@ impl World {
             metadata = Some(Box::new(self.plan_metadata(site, &group, true)?.0));
         }
         let replaces = self.group(site).map(|before| before.epoch);
-        self.commit_group(site, GroupCommand::Put(PutGroup { group, replaces, resyncs: Vec::new(), metadata, lifts_read_only: false }))
+        self.commit_group(site, GroupCommand::Put(PutGroup { group, replaces, metadata, ..PutGroup::default() }))
     }
 
     pub(super) fn announce(&mut self, site: Site) {

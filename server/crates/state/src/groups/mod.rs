@@ -66,6 +66,9 @@ pub struct Group {
     /// On the follower: the leader's indices that are not complete here, and that replace others.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub replacements: Replacements,
+    /// On the follower in a third region: the name of the other cluster of its leader's pair, which takes over if the leader is lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leaders_partner: Option<String>,
     /// On a leader that was promoted: the former leader's indices that it did not have in full, each with what became of it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub missing: BTreeMap<String, String>,

@@ -139,6 +139,7 @@ pub(super) async fn plan(
         unfollowed: found.unfollowed,
         replacements,
         position: there.position.clone(),
+        leaders_partner: there.partner.clone(),
         ..plan.command
     };
     Ok(plan)

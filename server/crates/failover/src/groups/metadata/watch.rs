@@ -7,7 +7,7 @@ use crate::standby;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{IndexUuid, Result};
+use tandem_common::{IndexUuid, Result, feature_level};
 use tandem_following::resync::has_seen_restore;
 use tandem_following::{CcrServices, leader, lineage, roles};
 use tandem_proto::history::ShardRef;
@@ -48,6 +48,8 @@ pub(super) struct LeaderState {
     pub(super) followed_from_here: Vec<IndexUuid>,
     /// Its definitions, if this cluster is its standby.
     pub(super) definitions: Option<Definitions>,
+    /// As [`Group::leaders_partner`].
+    pub(super) partner: Option<String>,
 }
 
 /// One of them. The fields are described in `metadata.proto`.
@@ -125,6 +127,7 @@ pub(super) async fn watch(
         position: lineage::read(state, &response.position),
         fingerprint: response.fingerprint,
         definitions: own.map(|own| standby::read(state, own, &response)).transpose()?,
+        partner: Some(response.partner).filter(|name| !name.is_empty() && state.feature_level >= feature_level::THIRD_REGIONS),
         indices: response.indices.into_iter().map(|index| read(index, state.feature_level)).collect::<Result<_>>()?,
         followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
     }))

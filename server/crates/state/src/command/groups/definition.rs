@@ -4,14 +4,14 @@ use super::super::{Facts, FollowAgain, overrides, synchronous};
 use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
 use crate::command::FenceRelease;
 use crate::groups::{Group, MetadataPart, Side};
-use crate::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
+use crate::{ClusterState, FollowRule, IndexOrigin, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
+use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, LEADER_INDEX};
 use tandem_common::{IndexUuid, Result, feature_level};
 
 /// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PutGroup {
     /// The definition. Only its name, rule, options, peer and promotions are used.
     pub group: Group,
@@ -25,6 +25,9 @@ pub struct PutGroup {
     /// Whether `cluster.blocks.read_only` is lifted in the same step. It needs feature level 12.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lifts_read_only: bool,
+    /// Whether the members move to the connection of this definition, as in [`ClusterState::move_members`]. It needs feature level 13.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub moves_members: bool,
 }
 
 /// Deletes a group. Its members remain as independent indices.
@@ -80,6 +83,9 @@ impl PutGroup {
         let followed = before.filter(|before| before.is_followed());
         let has_new_settings =
             followed.as_ref().map_or(!group.rule.settings.is_empty(), |before| before.rule.settings != group.rule.settings);
+        if self.moves_members {
+            state.move_members(&self.group);
+        }
         match &followed {
             Some(before) => change(state, before, group)?,
             None => follow(state, group)?,
@@ -132,6 +138,33 @@ impl PutGroup {
             || (options.synchronous && !before.options.synchronous)
             || (rule.roles.is_some() && rule.roles != member.roles)
             || (compares_own_settings && before.rule.settings != rule.settings)
+    }
+}
+
+impl ClusterState {
+    /// Gives the members of the stored group the connection of its new definition, if that still covers them.
+    ///
+    /// Each keeps the UUIDs of its leader index and cluster. So if the connection leads to another cluster, the group compares their
+    /// histories, as it does when the address of a connection has changed.
+    pub fn move_members(&mut self, wanted: &Group) {
+        let Some(before) = self.groups.get(&wanted.name) else { return };
+        let alias = &wanted.rule.leader_alias;
+        for (name, entry) in self.replications.iter_mut().filter(|(name, entry)| before.would_start(name, entry)) {
+            let moved = ReplicationEntry { leader_alias: alias.clone(), ..ReplicationEntry::clone(entry) };
+            // The follower of a server in `rest` mode has a history of its own.
+            if moved.has_own_history() || !wanted.would_start(name, &moved) {
+                continue;
+            }
+
+            if let Some(index) = self.indices.get_mut(name).filter(|index| moved.follows(index)).map(Arc::make_mut) {
+                Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, format!("{alias}:{}", moved.leader_index));
+                index.settings_version += 1;
+                if let IndexOrigin::Leader { alias: copied_from, .. } = &mut index.origin {
+                    copied_from.clone_from(alias);
+                }
+            }
+            *entry = Arc::new(moved);
+        }
     }
 }
 

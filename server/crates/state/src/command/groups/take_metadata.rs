@@ -45,6 +45,9 @@ pub struct TakeMetadata {
     /// The state of the leader that all this is from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub position: Option<StatePosition>,
+    /// As [`Group::leaders_partner`]. It needs feature level 13.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leaders_partner: Option<String>,
 }
 
 /// An index that leaves its name.
@@ -91,7 +94,8 @@ impl TakeMetadata {
     /// Whether the command would leave a group as it is.
     pub fn is_empty_for(&self, state: &ClusterState, group: &Group) -> bool {
         let has_steps = !(self.removed.is_empty() && self.taken.is_empty() && self.deleted.is_empty() && self.paused.is_empty());
-        let has_notes = self.unfollowed != group.unfollowed || self.replacements != group.replacements;
+        let has_notes =
+            self.unfollowed != group.unfollowed || self.replacements != group.replacements || self.leaders_partner != group.leaders_partner;
         !has_steps && !has_notes && self.definitions.is_empty() && !self.is_first(state, group) && group.takes_metadata()
     }
 
@@ -176,6 +180,7 @@ impl TakeMetadata {
         let group = state.group_mut(&self.group)?;
         group.metadata_serial += 1;
         group.unfollowed = unfollowed;
+        group.leaders_partner.clone_from(&self.leaders_partner);
         if has_replacements {
             group.replacements.clone_from(&self.replacements);
             let group = Arc::clone(state.group(&self.group)?);

@@ -22,7 +22,7 @@ fn apply(state: &mut ClusterState, command: GroupCommand) -> Result<()> {
 
 fn put(state: &mut ClusterState, group: Group) -> Result<()> {
     let replaces = state.groups.get(&group.name).map(|before| before.epoch);
-    apply(state, GroupCommand::Put(PutGroup { metadata: None, group, replaces, resyncs: Vec::new(), lifts_read_only: false }))
+    apply(state, GroupCommand::Put(PutGroup { group, replaces, ..PutGroup::default() }))
 }
 
 fn leader_of(name: &str) -> IndexUuid {
