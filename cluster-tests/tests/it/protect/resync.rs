@@ -89,7 +89,7 @@ fn a_failover_during_a_resync_opens_the_old_copy() {
     east.kill();
     set_watermarks(west, &Value::Null);
     eventually(LIMIT, "the disk has room", || {
-        !west.must(200, "GET", "/orders/_settings", None).to_string().contains("read_only_allow_delete")
+        !west.must(200, "GET", "/orders/_settings?local=true", None).to_string().contains("read_only_allow_delete")
     });
     at(west, "dr failover --yes").ends_with(0);
     west.must(200, "GET", "/orders/_doc/1", None);

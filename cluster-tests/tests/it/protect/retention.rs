@@ -50,7 +50,7 @@ fn the_standby_deletes_with_its_leader_and_forwards_writes_with_a_full_disk() {
             .collect(),
     );
     eventually(LIMIT, "the disk is full", || {
-        west.must(200, "GET", "/orders/_settings", None).to_string().contains("read_only_allow_delete")
+        west.must(200, "GET", "/orders/_settings?local=true", None).to_string().contains("read_only_allow_delete")
     });
     for target in ["/orders/_doc/2", "/orders/_doc/3?refresh=wait_for", "/logs-5/_doc/1?refresh=true"] {
         west.must(201, "PUT", target, Some(&json!({"new_field": 1})));

@@ -18,7 +18,9 @@ fn copied(node: &TestNode) -> Value {
 fn what_is_copied_from_the_standby_makes_the_index_of_the_leader() {
     let clusters = Clusters::start(|_| ());
     let Clusters { east, west, .. } = &clusters;
-    let index = json!({"settings": {"refresh_interval": "2s"}, "aliases": {"current": {"is_write_index": true}}});
+    let settings =
+        json!({"refresh_interval": "2s", "routing.allocation": {"exclude.rack": "old", "exclude._name": "gone", "enable": "all"}});
+    let index = json!({"settings": settings, "aliases": {"current": {"is_write_index": true}}});
     east.must(200, "PUT", "/docs", Some(&index));
     clusters.protect("--without-standby continue").ends_with(0);
 
@@ -26,6 +28,7 @@ fn what_is_copied_from_the_standby_makes_the_index_of_the_leader() {
     let mut definition = west.must(200, "GET", group, None)["definition"].take();
     definition["settings"] =
         json!({"index.refresh_interval": "30s", "index.max_result_window": 50, "index.routing.allocation.exclude.zone": "b"});
+    definition["settings"]["index.routing.allocation.exclude.rack"] = Value::Null;
     west.must(200, "PUT", group, Some(&definition));
     let own = || west.must(200, "GET", "/docs/_settings?local=true", None)["docs"]["settings"]["index"].take();
     eventually(Duration::from_secs(30), "the overrides apply", || own()["refresh_interval"] == "30s");

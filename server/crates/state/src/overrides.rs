@@ -9,9 +9,11 @@ use crate::node_filters::{is_filter, names_nodes, overridden};
 use crate::{ClusterState, IndexMetadata, ReplicationEntry};
 use std::borrow::Cow;
 use std::sync::Arc;
-use tandem_common::Settings;
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY_ALLOW_DELETE, LEADER_INDEX, NUMBER_OF_REPLICAS};
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, LEADER_INDEX, NUMBER_OF_REPLICAS,
+};
+use tandem_common::{Settings, pattern};
 
 impl IndexMetadata {
     /// Returns the index as other clusters see it, which is without the overrides of this cluster.
@@ -30,13 +32,14 @@ impl IndexMetadata {
     pub fn like_its_leader(&self, entry: &ReplicationEntry) -> Self {
         let mut shown = self.without_overrides().into_owned();
         let own_filters = overridden(&entry.overrides);
-        let is_own = |key: &str| {
-            [LEADER_INDEX.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key].contains(&key)
-                || names_nodes(key)
-                || own_filters.iter().any(|own| own == key)
-        };
+        let is_own =
+            |key: &str| [LEADER_INDEX.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key].contains(&key) || is_about_own_nodes(key, &own_filters);
         let shared = shown.settings.iter().filter(|(key, _)| !is_own(key)).map(|(key, value)| (key.to_owned(), value.clone()));
-        shown.settings = Arc::new(shared.collect());
+        let mut shared: Settings = shared.collect();
+        if let Some(taken) = &entry.taken {
+            shared.apply(&taken.leader_placement);
+        }
+        shown.settings = Arc::new(shared);
         for alias in shown.aliases.values_mut().filter(|alias| alias.writes_when_promoted) {
             alias.is_write_index = Some(true);
         }
@@ -63,6 +66,20 @@ impl IndexMetadata {
         }
         self.own_filters.retain(|key| is_filter(key) || value_or_null(changes, key).is_none());
     }
+}
+
+/// Returns the settings of a `leader` about the placement of its shards that a follower with these `overrides` does not have. Pure.
+pub(crate) fn placement_of_leader(leader: &Settings, overrides: &Settings) -> Settings {
+    let own_filters = overridden(overrides);
+    let differing = leader.iter().filter(|(key, _)| is_about_own_nodes(key, &own_filters));
+    differing.map(|(key, value)| (key.to_owned(), value.clone())).collect()
+}
+
+/// Whether a follower's value of a setting, if it has one, is about its own nodes, and says nothing about the leader's.
+fn is_about_own_nodes(key: &str, own_filters: &[String]) -> bool {
+    [INDEX_ALLOCATION_ENABLE.key, INDEX_REBALANCE_ENABLE.key].contains(&key)
+        || names_nodes(key)
+        || own_filters.iter().any(|own| pattern::matches(own, key))
 }
 
 /// Returns the values among the settings of a `leader` that `overrides` replace. Null stands for a setting that the leader lacks. Pure.

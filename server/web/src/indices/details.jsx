@@ -50,9 +50,9 @@ export function Details({ cluster, row, onClose }) {
         </dl>
         {row.status === "open" && <a href={href("search", { index })}>Search its documents</a>}
         {row.status === "open" && <Alter cluster={cluster} row={row} />}
-        <Part {...{ cluster, index }} title="Aliases" route="_alias" field="aliases" />
+        <Part {...{ cluster, index }} title="Aliases" route="_alias?local=true" field="aliases" />
         <Part {...{ cluster, index }} title="Mapping" route="_mapping" field="mappings" />
-        <Part {...{ cluster, index }} title="Settings" route="_settings?flat_settings=true" field="settings" />
+        <Part {...{ cluster, index }} title="Settings" route="_settings?flat_settings=true&local=true" field="settings" />
       </div>
     </Dialog>
   );

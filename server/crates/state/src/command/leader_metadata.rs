@@ -26,6 +26,7 @@ pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>,
     change_settings(state, facts, name, leader);
     if is_member && state.feature_level >= feature_level::OVERRIDES_BY_CLUSTER {
         remember_replaced_values(state, name, leader);
+        remember_leader_placement(state, name, leader);
     }
 }
 
@@ -40,6 +41,16 @@ fn remember_replaced_values(state: &mut ClusterState, name: &str, leader: &Index
     if let Some(index) = state.indices.get_mut(name).filter(|index| index.shared_settings != replaced).map(Arc::make_mut) {
         index.shared_settings = replaced;
         index.settings_version += 1;
+    }
+}
+
+fn remember_leader_placement(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
+    let Some(entry) = state.replications.get_mut(name) else { return };
+    let placement = crate::overrides::placement_of_leader(&leader.settings, &entry.overrides);
+    if entry.taken.as_ref().is_some_and(|taken| taken.leader_placement != placement)
+        && let Some(taken) = &mut Arc::make_mut(entry).taken
+    {
+        taken.leader_placement = placement;
     }
 }
 
