@@ -56,9 +56,11 @@ fn the_indices_of_a_pattern_are_altered_in_turn_through_a_restart() {
     // A new index of the same name is not the one that was planned.
     node.must(200, "DELETE", "/logs-4", None);
     node.must(200, "PUT", "/logs-4", None);
+    node.must(200, "PUT", "/logs-6", None);
     node.kill();
     node.restart();
     let status = finish(&node, "logs-*");
+    assert_eq!(status["queue"]["appeared"], json!(["logs-6"]));
     assert_eq!((&status["state"], &status["queue"]["altered"]), (&json!("done"), &json!(["logs-1", "logs-5", "logs-2"])), "{status}");
     assert_eq!(["logs-1", "logs-2", "logs-4", "logs-5"].map(|index| type_in(&node, index)), ["keyword", "keyword", "long", "keyword"]);
     node.must(200, "POST", "/logs/_refresh", None);
@@ -88,4 +90,24 @@ fn the_alter_of_a_data_stream_is_cancelled_and_taken_up_again() {
     assert_eq!(finish(&node, "events")["queue"]["altered"], json!([".ds-events-000002", ".ds-events-000001"]));
     let again = send(&node, 200, "POST", "/events/_alter", json!({"mappings": typed("keyword")}));
     assert_eq!((&again["state"], &again["queue"]["altered"]), (&json!("done"), &json!([])), "{again}");
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_request_that_is_repeated_after_a_cancellation_runs_its_pipeline_once() {
+    let node = TestNode::start(NODE, "alter-pipeline-once");
+    send(&node, 200, "PUT", "/_ingest/pipeline/next", json!({"processors": [{"script": {"source": "ctx.status += 1"}}]}));
+    add_index(&node, "logs-1", "long", json!({}));
+    // The newest index comes first, and has nothing for the throttle to hold back.
+    send(&node, 201, "PUT", "/logs-2/_doc/1", json!({"status": 200}));
+
+    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next", "documents_per_second": 1}));
+    status_when(&node, "logs-*", |status| status["queue"]["current"] == "logs-1");
+    node.must(200, "POST", "/logs-*/_alter/_cancel", None);
+    status_when(&node, "logs-*", |status| status["state"] != "running");
+
+    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next"}));
+    assert_eq!(finish(&node, "logs-*")["queue"]["altered"], json!(["logs-1"]));
+    node.must(200, "POST", "/logs-*/_refresh", None);
+    assert_eq!(get(&node, "/logs-*/_count?q=status:201")["count"], 21);
 }

@@ -80,6 +80,11 @@ pub struct QueueStatus {
     pub skipped: Vec<SkippedIndex>,
     /// The indices whose turn has not come, the next one first.
     pub pending: Vec<String>,
+    /// The pipeline that the documents go through, if there is one.
+    pub pipeline: Option<String>,
+    /// Once it has ended: the indices that its name stands for now, and that were not part of it.
+    #[serde(default)]
+    pub appeared: Vec<String>,
 }
 
 /// A document that holds back the switch.

@@ -3,12 +3,14 @@
 use super::plan;
 use crate::control::{self, ALTER, MONITOR, reads_all, waiting_seconds};
 use crate::submit;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_api::alter::{AlterPlan, AlterRequest, AlterStatus, QueueStatus, SkippedIndex};
 use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::CcrServices;
 use tandem_security::access;
+use tandem_state::IndexMetadata;
 use tandem_state::alter_queue::{AlterQueue, QueueStop};
 use tandem_state::command::alter::{AlterCommand, QueueCommand};
 
@@ -56,6 +58,14 @@ pub(crate) fn status(services: &CcrServices, context: &Context, name: &str) -> R
     shown(services, context, name, &*find(services, context, name, MONITOR)?)
 }
 
+/// Returns the indices that `name` has come to stand for since the queue began, as by a rollover, as far as the caller may see them.
+fn appeared(services: &CcrServices, context: &Context, name: &str, queue: &AlterQueue) -> Vec<String> {
+    let known: BTreeSet<&str> = queue.indices().collect();
+    let now = plan::named(services, context, &services.cluster.state(), name, MONITOR).unwrap_or_default();
+    let is_new = |index: &&Arc<IndexMetadata>| index.creation_date >= queue.started_millis && !known.contains(index.name.as_str());
+    now.iter().filter(is_new).map(|index| index.name.clone()).collect()
+}
+
 fn shown(services: &CcrServices, context: &Context, name: &str, queue: &AlterQueue) -> Result<AlterStatus> {
     let current = queue.current.as_ref().map(|(index, _)| index.clone());
     let run = current.as_ref().map(|index| control::run_status(services, context, index)).transpose()?.unwrap_or_default();
@@ -80,6 +90,8 @@ fn shown(services: &CcrServices, context: &Context, name: &str, queue: &AlterQue
 
     let progress = QueueStatus {
         current,
+        pipeline: serde_json::from_str::<AlterRequest>(&queue.request).ok().and_then(|request| request.pipeline),
+        appeared: if queue.is_running() { Vec::new() } else { appeared(services, context, name, queue) },
         altered: queue.altered.clone(),
         skipped: queue.skipped.iter().cloned().map(|(index, reason)| SkippedIndex { index, reason }).collect(),
         pending: queue.pending.iter().map(|index| index.name.clone()).collect(),

@@ -3,22 +3,29 @@
 use super::{reason_to_skip, templates};
 use crate::control::{ALTER, check_rate};
 use crate::plan::{self, SAMPLE_DOCUMENTS, require_permissions};
+use crate::primaries::GetDiskSpace;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_api::alter::{AlterPlan, AlterRequest, SkippedIndex};
+use tandem_common::settings::catalogue::DISK_THRESHOLD;
+use tandem_common::units::format_bytes;
 use tandem_common::{Context, Error, Result, feature_level, join_in_batches};
 use tandem_following::CcrServices;
 use tandem_security::access;
-use tandem_state::alter_queue::QueuedIndex;
+use tandem_state::allocation::watermarks::Watermarks;
+use tandem_state::alter_queue::{AlterQueue, QueuedIndex};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
-use tandem_state::{ClusterState, IndexMetadata, index_names};
+use tandem_state::{ClusterState, DiskLevel, IndexMetadata, index_names};
 
 /// The names are kept in the cluster state, and each index is planned within the request.
 const INDICES_MAX: usize = 1_000;
 const PLANNED_AT_ONCE: usize = 8;
 /// The indices share one sample, but each has at least this many documents in it.
 const SAMPLE_DOCUMENTS_MIN: usize = 50;
+
+const ALTERED_BEFORE: &str = "the same request has altered it before it stopped";
 
 enum Planned {
     Altered(AlterPlan),
@@ -35,10 +42,7 @@ pub(super) async fn make(
 ) -> Result<(AlterPlan, Vec<QueuedIndex>)> {
     check_rate(request.documents_per_second)?;
     let state = services.cluster.state();
-    let options = IndicesOptions { allow_no_indices: false, expand_closed: true, ..IndicesOptions::default() };
-    let names = IndexNames { names: expression.split(',').map(str::to_owned).collect(), options };
-    let names = access::cut(&services.access, context, &[ALTER], &names)?;
-    let indices = in_turn(&state, resolve::indices(&state, &names, Purpose::Metadata)?);
+    let indices = in_turn(&state, named(services, context, &state, expression, ALTER)?);
     if indices.len() > INDICES_MAX {
         let count = indices.len();
         return Err(Error::illegal_argument(format!("[{expression}] names [{count}] indices; alter at most [{INDICES_MAX}] at a time")));
@@ -49,14 +53,19 @@ pub(super) async fn make(
     }
 
     let sample_documents = (SAMPLE_DOCUMENTS / indices.len().max(1)).max(SAMPLE_DOCUMENTS_MIN);
-    let planning: Vec<_> = indices.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
+    let earlier = state.alter_queues.get(expression).filter(|earlier| is_continued_by(earlier, request));
+    let (finished, open): (Vec<_>, Vec<_>) = indices.iter().partition(|index| earlier.is_some_and(|earlier| has_altered(earlier, index)));
+    let planning: Vec<_> = open.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
     let mut plans = Vec::new();
-    let mut skipped = Vec::new();
+    let mut skipped: Vec<_> =
+        finished.iter().map(|index| SkippedIndex { index: index.name.clone(), reason: ALTERED_BEFORE.to_owned() }).collect();
     let mut queued = Vec::new();
-    for (index, planned) in indices.iter().zip(join_in_batches(PLANNED_AT_ONCE, planning).await) {
+    let mut copied_bytes = 0;
+    for (index, planned) in open.iter().zip(join_in_batches(PLANNED_AT_ONCE, planning).await) {
         match planned? {
             Planned::Skipped(reason) => skipped.push(SkippedIndex { index: index.name.clone(), reason }),
             Planned::Altered(plan) => {
+                copied_bytes += plan.size_in_bytes * u64::from(state.data_nodes().min(index.number_of_replicas().saturating_add(1)));
                 plans.push(plan);
                 queued.push(QueuedIndex { name: index.name.clone(), creation_date: index.creation_date });
             }
@@ -65,6 +74,13 @@ pub(super) async fn make(
 
     let mut whole = summed_up(expression, plans, skipped);
     whole.warnings.extend(templates::warnings(&state, &indices, request)?);
+    if queued.len() > 1 && would_reach_high_watermark(services, context, &state, copied_bytes).await? {
+        whole.warnings.push(format!(
+            "the old indices are kept beside the new ones, which need about {} together. A disk will reach the high watermark, at which \
+             the oldest deleted indices are purged before their time, also those that were deleted otherwise",
+            format_bytes(copied_bytes)
+        ));
+    }
     if let Err(error) = state.require_feature_level(feature_level::ALTER_QUEUES, "an alter of several indices") {
         whole.blockers.push(error.to_string());
     }
@@ -72,6 +88,50 @@ pub(super) async fn make(
         whole.blockers = vec![format!("[{expression}] is being altered already")];
     }
     Ok((whole, queued))
+}
+
+/// Returns the indices that an expression stands for, for a caller who needs `action` on them.
+pub(super) fn named(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    expression: &str,
+    action: &str,
+) -> Result<Vec<Arc<IndexMetadata>>> {
+    let options = IndicesOptions { allow_no_indices: false, expand_closed: true, ..IndicesOptions::default() };
+    let names = IndexNames { names: expression.split(',').map(str::to_owned).collect(), options };
+    let names = access::cut(&services.access, context, &[action], &names)?;
+    resolve::indices(state, &names, Purpose::Metadata)
+}
+
+/// Whether a request repeats that of a queue which has stopped early. Only the throttle may differ. Pure.
+fn is_continued_by(earlier: &AlterQueue, request: &AlterRequest) -> bool {
+    let unthrottled = |request: &AlterRequest| serde_json::to_value(AlterRequest { documents_per_second: None, ..request.clone() }).ok();
+    // The definitions of an index show whether it was altered. Nothing shows that a pipeline has run on it.
+    request.pipeline.is_some()
+        && earlier.stop.is_some()
+        && serde_json::from_str(&earlier.request).is_ok_and(|before| unthrottled(&before) == unthrottled(request))
+}
+
+/// Whether a queue, or one that it has continued, has altered this index, and not an earlier one of its name. Pure.
+fn has_altered(queue: &AlterQueue, index: &IndexMetadata) -> bool {
+    let before = queue.skipped.iter().filter(|(_, reason)| reason == ALTERED_BEFORE).map(|(name, _)| name);
+    index.creation_date <= queue.started_millis && queue.altered.iter().chain(before).any(|name| *name == index.name)
+}
+
+/// Whether a disk reaches the high watermark if the data nodes share `added_bytes` evenly.
+#[tandem_common::boxed]
+async fn would_reach_high_watermark(services: &CcrServices, context: &Context, state: &ClusterState, added_bytes: u64) -> Result<bool> {
+    let share = added_bytes / u64::from(state.data_nodes().max(1));
+    let watermarks = Watermarks::new(state);
+    let data_nodes: Vec<_> = state.nodes.values().filter(|node| node.is_data() && DISK_THRESHOLD.get(state)).collect();
+    for node in data_nodes {
+        let (total, available) = ask(services, context, &node.id, GetDiskSpace, STATS_TIMEOUT).await?;
+        if watermarks.has_reached(DiskLevel::High, &state.disk_usage_with(&node.id, total, available).after_adding(share)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 #[tandem_common::boxed]

@@ -99,11 +99,11 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         let path = format!("{}/_throttle", command.path);
         command.print(&call_new(&command.api, "POST", &path, Some(&to_json(throttle))).await?);
     } else if let Some(hold) = control.max_hold {
-        // The same request sets the rate, which is to stay.
+        // Release 0.12 removes the rate unless it is sent again. It has no queues, whose rate may differ from that of their current index.
         let status: AlterStatus = call_new(&command.api, "GET", &command.path, None).await?;
         let body = to_json(&ThrottleRequest { documents_per_second: status.documents_per_second });
         let path = format!("{}/_throttle?max_hold={}ms", command.path, hold.as_millis());
-        command.print(&call_new(&command.api, "POST", &path, Some(&body)).await?);
+        command.print(&call_new(&command.api, "POST", &path, status.queue.is_none().then_some(&body)).await?);
     } else if control.cancel {
         let status = call_new(&command.api, "POST", &format!("{}/_cancel", command.path), None).await?;
         return Box::pin(command.wait(status, "cancelled")).await;
