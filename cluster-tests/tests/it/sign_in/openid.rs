@@ -116,3 +116,16 @@ fn a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_los
     clusters.west.restart();
     assert_eq!(user_of(&clusters.west, &key, &json!({"sub": "ann"})), "ann");
 }
+
+#[test]
+#[ignore = "ci"]
+fn tokens_are_accepted_while_only_the_address_for_the_console_is_unreachable() {
+    let node = TestNode::start_secured(NODE, "keys-without-discovery", &[]);
+    let key = Key::new("first");
+    let (internal, public) = (Provider::start(&key), Provider::start(&key));
+    public.is_down.store(true, Ordering::Relaxed);
+    let config =
+        json!({"jwks_uri": format!("{}/keys", internal.url), "openid_connect_url": public.discovery_url(), "console_client_id": "a"});
+    configure(&node, 200, "authc/sso", domain("openid", config));
+    assert_eq!(user_of(&node, &key, &json!({"sub": "ann"})), "ann");
+}

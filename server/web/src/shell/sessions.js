@@ -129,13 +129,19 @@ export class Sessions {
    * Forgets all tokens at once, and then revokes them. Returns the page at which the provider ends its own session, if there is one.
    *
    * @param {string} origin the console that this page returns to
-   * @throws if a provider does not answer
+   * @throws if a provider without such a page does not answer
    */
   async endAll(origin) {
     const sessions = this.#open;
     for (const session of sessions) session.end();
-    await Promise.all(sessions.map(({ client, tokens }) => revoke(client, tokens)));
-    return sessions.map(({ client, tokens }) => signOutUrl(client, tokens, origin)).find(Boolean);
+    const page = sessions.map(({ client, tokens }) => signOutUrl(client, tokens, origin)).find(Boolean);
+    try {
+      await Promise.all(sessions.map(({ client, tokens }) => revoke(client, tokens)));
+    } catch (error) {
+      // A provider may refuse scripts at its revocation endpoint, and still end its session on that page.
+      if (!page) throw error;
+    }
+    return page;
   }
 
   get #open() {

@@ -153,7 +153,8 @@ impl KeySet {
         // Record the attempt before the fetch too, because the fetch is cancelled if the client disconnects.
         *attempted = Some(clock::now());
         let failure = match clock::timeout(FETCH_TIMEOUT, Box::pin(self.provider.fetch())).await {
-            Some(Ok(published)) => {
+            Some(Ok(mut published)) => {
+                published.endpoints = published.endpoints.or_else(|| self.fetched.load().as_ref()?.endpoints.clone());
                 self.write_file(published.clone()).await;
                 self.accept(published, Duration::ZERO);
                 None

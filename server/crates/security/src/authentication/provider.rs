@@ -4,12 +4,17 @@ use super::config::Authorities;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::origins::origin_of;
-use tandem_common::{Error, Result, json, outside};
+use tandem_common::{Error, Result, json, log, outside};
 use tandem_tls::http;
 
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
+/// The client divides it among the addresses of a name. It is well below the time for a fetch, so a silent address leaves time for the next.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the keys wait for a discovery document that they do not depend on.
+const ENDPOINTS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Where the keys are.
 #[derive(Serialize)]
@@ -66,20 +71,28 @@ impl Provider {
 
     pub(super) async fn fetch(&self) -> Result<Published> {
         let pem = self.authorities.pem().await?;
-        let client = outside::read_files("the CAs of key sets", move || http::client(pem.as_deref())?.build().map_err(failed)).await?;
+        let build = move || http::client(pem.as_deref())?.connect_timeout(CONNECT_TIMEOUT).build().map_err(failed);
+        let client = outside::read_files("the CAs of key sets", build).await?;
 
-        let (keys_url, endpoints) = match &self.location {
-            Location::Keys(url) => (url.clone(), None),
-            Location::Both { keys, discovery } => (keys.clone(), Endpoints::parse(&get(&client, discovery).await?, discovery)),
+        let (set, endpoints) = match &self.location {
+            Location::Keys(url) => (get(&client, url).await?, None),
+            Location::Both { keys, discovery } => {
+                // Tokens must not depend on an address that only the console needs, and that nodes may be unable to reach.
+                let (set, document) = tokio::join!(get(&client, keys), clock::timeout(ENDPOINTS_TIMEOUT, get(&client, discovery)));
+                let document = document.and_then(Result::ok);
+                if document.is_none() {
+                    log::warn!("the discovery document of a token issuer was not fetched; the console needs it for single sign-on");
+                }
+                (set?, document.and_then(|document| Endpoints::parse(&document, discovery)))
+            }
             Location::Discovery(url) => {
                 let document = get(&client, url).await?;
                 let named = document["jwks_uri"].as_str().filter(|named| keeps_tls(named, url));
                 let named = named.ok_or_else(|| Error::illegal_argument("the discovery document has no [jwks_uri], or one without TLS"))?;
-                (named.to_owned(), Endpoints::parse(&document, url))
+                (get(&client, named).await?, Endpoints::parse(&document, url))
             }
         };
 
-        let set = get(&client, &keys_url).await?;
         let keys = set["keys"].as_array().ok_or_else(|| Error::illegal_argument("the key set has no [keys]"))?;
         Ok(Published { fetched_at_millis: clock::wall_millis(), keys: keys.clone(), endpoints })
     }
