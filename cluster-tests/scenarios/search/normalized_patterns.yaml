@@ -15,6 +15,7 @@ before:
         properties:
           title: {type: text}
           tag: {type: keyword}
+          lead: {type: text, boost: 2, fields: {exact: {type: text}}}
           label: {type: alias, path: tag}
           note: {type: keyword, index: false}
           code: {type: keyword, normalizer: plain, fields: {w: {type: wildcard, normalizer: plain}, t: {type: text, analyzer: plain}}}
@@ -22,7 +23,7 @@ before:
   - do: POST /stripped/_bulk?refresh=true
     lines:
       - {index: {_id: '1'}}
-      - {title: wi-fi router, code: AB-12, tag: red, note: hidden}
+      - {title: wi-fi router, code: AB-12, tag: red, note: hidden, lead: green fox}
       - {index: {_id: '2'}}
       - {title: first aid, code: CD-34}
     status: 200
@@ -57,6 +58,16 @@ scenarios:
       - {do: POST /stripped/_search, body: {query: {multi_match: {query: r, type: bool_prefix, fields: [lab*^2, tag^3]}}}, status: 200, close: {hits.max_score: 5.0}}
       - {do: POST /stripped/_search, body: {query: {query_string: {query: r*, fields: [tag^2, tag^3, ta*^5]}}}, status: 200, close: {hits.max_score: 15.0}}
       - {do: POST /stripped/_search, body: {query: {simple_query_string: {query: r*, fields: [ta*^2, ta*^3]}}}, status: 200, close: {hits.max_score: 3.0}}
+
+  - name: the boosts of a field and of its suffixed one multiply in a phrase
+    steps:
+      - {do: POST /stripped/_search, body: {query: {query_string: {query: '"green fox"', fields: [lead^3, lead.exact^2], quote_field_suffix: .exact}}}, status: 200, close: {hits.max_score: 1.5691751}}
+      - {do: POST /stripped/_search, body: {query: {simple_query_string: {query: '"green fox"', fields: [lead^3, lead*^2], quote_field_suffix: .exact}}}, status: 200, close: {hits.max_score: 3.1383502}}
+
+  - name: the boost of a mapping counts for whole words in every type of multi_match
+    steps:
+      - {do: POST /stripped/_search, body: {query: {multi_match: {query: green, type: cross_fields, fields: [lead, title]}}}, status: 200, close: {hits.max_score: 0.2615292}}
+      - {do: POST /stripped/_search, body: {query: {multi_match: {query: green f, type: bool_prefix, fields: [lead]}}}, status: 200, close: {hits.max_score: 1.2615292}}
 
   - name: all fields include a keyword that has only doc values
     steps:

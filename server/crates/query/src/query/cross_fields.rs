@@ -140,6 +140,7 @@ fn blended<'w>(
         let scored = schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
         if let Some((leaf, field)) = scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?))) {
             let term = Term::from_field_text(field, word);
+            let boost = boost * leaf.term_boost();
             terms.push((doc_freq(context.shard, &term).map_err(index_error)?, field_counts(context, leaf, field), leaf, term, boost));
             continue;
         }

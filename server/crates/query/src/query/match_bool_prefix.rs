@@ -113,7 +113,8 @@ fn with_ending(context: &QueryContext<'_>, field: &str, text: &Value, options: &
     for (_, term) in terms {
         let word = word_of(&term);
         let found = fuzzy_query(context, leaf, &term, &word, &options.fuzzy)?.unwrap_or_else(|| word_query(context, leaf, &term));
-        clauses.push(scored(context, leaf, &[term], found));
+        let boost = if options.fuzzy.fuzziness.is_some() { 1.0 } else { leaf.term_boost() };
+        clauses.push(super::boosted(scored(context, leaf, &[term], found), boost));
     }
     if let Some((_, last)) = last {
         let word = word_of(&last);

@@ -199,6 +199,14 @@ fn once_each(fields: Vec<(String, f32)>, combine: fn(f32, f32) -> f32) -> Vec<(S
     kept
 }
 
+/// Returns the fields in which a quoted phrase is searched: those with the suffix, where they exist. The boosts of two that become the same
+/// field are multiplied.
+pub(super) fn with_quote_suffix(context: &QueryContext<'_>, fields: &[(String, f32)], suffix: Option<&str>) -> Vec<(String, f32)> {
+    let quoted = |name: &String| suffix.map(|suffix| format!("{name}{suffix}")).filter(|quoted| is_mapped(context, quoted));
+    let fields = fields.iter().map(|(name, boost)| (quoted(name).unwrap_or_else(|| name.clone()), *boost));
+    once_each(fields.collect(), |one, other| one * other)
+}
+
 /// Whether any of the fields has a boost.
 pub(super) fn has_boosts(fields: &[(String, f32)]) -> bool {
     fields.iter().any(|(_, boost)| *boost != 1.0)

@@ -11,7 +11,9 @@ use super::match_::{MatchOptions, is_and_operator, is_text, leaf_of, takes_analy
 use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{MultiMatchKind, expanded, field_and_boost, has_boosts, is_mapped, or_default_fields, over_fields};
+use super::multi_match::{
+    MultiMatchKind, expanded, field_and_boost, has_boosts, is_mapped, or_default_fields, over_fields, with_quote_suffix,
+};
 use super::pattern::{PatternKind, PatternQuery};
 use super::query_syntax::{Clause, Node, Occurs, Syntax, escaped, parse_syntax, prefix_of};
 use super::range::RangeQuery;
@@ -327,15 +329,8 @@ impl Builder<'_> {
     fn phrase(&self, text: &str, slop: u32, fields: &[(String, f32)]) -> Result<Option<Built>> {
         let analyzer = self.query.quote_analyzer.as_ref().or(self.query.analyzer.as_ref()).cloned();
         let options = MatchOptions { slop, analyzer, ..self.options() };
-        self.over_fields(fields, |field| {
-            let quoted = self.query.quote_field_suffix.as_ref().map(|suffix| format!("{field}{suffix}"));
-            build_phrase(
-                self.context,
-                quoted.as_deref().filter(|name| is_mapped(self.context, name)).unwrap_or(field),
-                &text.into(),
-                &options,
-            )
-        })
+        let quoted = with_quote_suffix(self.context, &self.resolve(fields)?, self.query.quote_field_suffix.as_deref());
+        self.over_resolved(fields, &quoted, |field| build_phrase(self.context, field, &text.into(), &options))
     }
 
     fn options(&self) -> MatchOptions {
@@ -361,8 +356,18 @@ impl Builder<'_> {
 
     /// Builds a query for each field and combines them as a `dis_max`.
     fn over_fields(&self, fields: &[(String, f32)], build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
-        let is_single = matches!(fields, [(name, _)] if !name.contains('*'));
-        over_fields(self.context, &self.resolve(fields)?, self.query.tie_breaker, |field| match build(field) {
+        self.over_resolved(fields, &self.resolve(fields)?, build)
+    }
+
+    /// Like [`Self::over_fields`], with the fields that the `named` ones stand for.
+    fn over_resolved(
+        &self,
+        named: &[(String, f32)],
+        resolved: &[(String, f32)],
+        build: impl Fn(&str) -> Result<Option<Built>>,
+    ) -> Result<Option<Built>> {
+        let is_single = matches!(named, [(name, _)] if !name.contains('*'));
+        over_fields(self.context, resolved, self.query.tie_breaker, |field| match build(field) {
             // A value that is invalid for the field matches nothing.
             Err(error) if self.lenient || !(is_single || matches!(error, Error::Named { .. })) => Ok(Some(nothing())),
             built => built,

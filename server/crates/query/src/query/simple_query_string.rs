@@ -7,7 +7,7 @@ use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
 use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, has_boosts, or_default_fields, over_fields};
+use super::multi_match::{expanded, field_and_boost, has_boosts, or_default_fields, over_fields, with_quote_suffix};
 use super::pattern::{PatternKind, PatternQuery};
 use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{normalized_for, words};
@@ -174,11 +174,8 @@ impl Builder<'_> {
             Token::Words(text) => self.over_fields(1.0, |field| build_match(self.context, field, &text.as_str().into(), &self.options())),
             Token::Phrase(text, slop) => {
                 let options = MatchOptions { slop: *slop, ..self.options() };
-                self.over_fields(0.0, |field| {
-                    let quoted = self.query.quote_field_suffix.as_ref().map(|suffix| format!("{field}{suffix}"));
-                    let quoted = quoted.filter(|name| self.context.shard.schema.mapping().field(name).is_some());
-                    build_phrase(self.context, quoted.as_deref().unwrap_or(field), &text.as_str().into(), &options)
-                })
+                let fields = with_quote_suffix(self.context, &self.fields, self.query.quote_field_suffix.as_deref());
+                Builder { fields, ..*self }.over_fields(0.0, |field| build_phrase(self.context, field, &text.as_str().into(), &options))
             }
             Token::Prefix(text) => self.over_fields(1.0, |field| {
                 if self.query.analyze_wildcard && is_text(self.context, field) {
