@@ -9,7 +9,7 @@ use tandem_common::env::clock;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
-    NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, warnings,
+    NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, WAIT_FOR_ACTIVE_SHARDS, warnings,
 };
 use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_index::schema::ShardSchema;
@@ -110,6 +110,8 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         }
         Err(error)
     })?;
+    // No write could ever get more copies than the index has.
+    parse_active_shards(&state, &command, Some(WAIT_FOR_ACTIVE_SHARDS.text(&command.settings)))?;
     let wanted = parse_active_shards(&state, &command, request.wait_for_active_shards.as_deref())?;
     let rule = command.mapping.token_rule();
     super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json(), rule).await?;
