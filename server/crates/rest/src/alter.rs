@@ -23,16 +23,16 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(serde::Serialize, schemars::JsonSchema)]
 #[serde(untagged)]
 enum PlannedOrStartedJson {
-    Planned(AlterPlan),
-    Started(AlterStatus),
+    Planned(Box<AlterPlan>),
+    Started(Box<AlterStatus>),
 }
 
 async fn start(app: App, call: Call) -> Result<Json<PlannedOrStartedJson>> {
     let request = typed_body(&call)?;
     let response = if call.params.bool("dry_run", false)? {
-        PlannedOrStartedJson::Planned(control::dry_run(&app.services, &call.context, call.value("index"), &request).await?)
+        PlannedOrStartedJson::Planned(Box::new(control::dry_run(&app.services, &call.context, call.value("index"), &request).await?))
     } else {
-        PlannedOrStartedJson::Started(control::start(&app.services, &call.context, call.value("index"), &request).await?)
+        PlannedOrStartedJson::Started(Box::new(control::start(&app.services, &call.context, call.value("index"), &request).await?))
     };
     Json::ok(&response)
 }

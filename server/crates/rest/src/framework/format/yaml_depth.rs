@@ -7,7 +7,7 @@
 use std::marker::PhantomData;
 use std::mem::MaybeUninit;
 use tandem_common::{Error, Result, budget};
-use unsafe_libyaml_norway as libyaml;
+use unsafe_libyaml_norway as unsafe_yaml;
 use unsafe_libyaml_norway::yaml_token_type_t as TokenType;
 
 /// The library refuses a deeper text anyway.
@@ -39,22 +39,22 @@ pub(super) fn check(text: &[u8]) -> Result<()> {
 /// Yields the types of the tokens of a text, up to its end or its first fault.
 struct Scanner<'t> {
     /// Initialized, and owned by this value. It points to itself, so it is never moved or borrowed.
-    parser: *mut libyaml::yaml_parser_t,
+    parser: *mut unsafe_yaml::yaml_parser_t,
     text: PhantomData<&'t [u8]>,
 }
 
 #[allow(unsafe_code, reason = "the scanner has only the interface of a C library")]
 impl<'t> Scanner<'t> {
     fn new(text: &'t [u8]) -> Result<Self> {
-        let parser = Box::into_raw(Box::<libyaml::yaml_parser_t>::new_uninit()).cast::<libyaml::yaml_parser_t>();
+        let parser = Box::into_raw(Box::<unsafe_yaml::yaml_parser_t>::new_uninit()).cast::<unsafe_yaml::yaml_parser_t>();
         // SAFETY: `parser` points to memory for a parser, which the first call initializes. The text outlives the scanner.
         unsafe {
-            if libyaml::yaml_parser_initialize(parser).fail {
-                drop(Box::from_raw(parser.cast::<MaybeUninit<libyaml::yaml_parser_t>>()));
+            if unsafe_yaml::yaml_parser_initialize(parser).fail {
+                drop(Box::from_raw(parser.cast::<MaybeUninit<unsafe_yaml::yaml_parser_t>>()));
                 return Err(Error::internal("a YAML scanner cannot be created"));
             }
-            libyaml::yaml_parser_set_encoding(parser, libyaml::yaml_encoding_t::YAML_UTF8_ENCODING);
-            libyaml::yaml_parser_set_input_string(parser, text.as_ptr(), text.len() as u64);
+            unsafe_yaml::yaml_parser_set_encoding(parser, unsafe_yaml::yaml_encoding_t::YAML_UTF8_ENCODING);
+            unsafe_yaml::yaml_parser_set_input_string(parser, text.as_ptr(), text.len() as u64);
         }
         Ok(Scanner { parser, text: PhantomData })
     }
@@ -65,14 +65,14 @@ impl Iterator for Scanner<'_> {
     type Item = TokenType;
 
     fn next(&mut self) -> Option<TokenType> {
-        let mut token = MaybeUninit::<libyaml::yaml_token_t>::uninit();
+        let mut token = MaybeUninit::<unsafe_yaml::yaml_token_t>::uninit();
         // SAFETY: the parser is initialized. A scan that succeeds has initialized the token, which is deleted once.
         let kind = unsafe {
-            if libyaml::yaml_parser_scan(self.parser, token.as_mut_ptr()).fail {
+            if unsafe_yaml::yaml_parser_scan(self.parser, token.as_mut_ptr()).fail {
                 return None;
             }
             let kind = (*token.as_ptr()).type_;
-            libyaml::yaml_token_delete(token.as_mut_ptr());
+            unsafe_yaml::yaml_token_delete(token.as_mut_ptr());
             kind
         };
         // After the end or a fault, the scanner gives empty tokens.
@@ -85,8 +85,8 @@ impl Drop for Scanner<'_> {
     fn drop(&mut self) {
         // SAFETY: the parser is initialized, came from a box, and is not used again.
         unsafe {
-            libyaml::yaml_parser_delete(self.parser);
-            drop(Box::from_raw(self.parser.cast::<MaybeUninit<libyaml::yaml_parser_t>>()));
+            unsafe_yaml::yaml_parser_delete(self.parser);
+            drop(Box::from_raw(self.parser.cast::<MaybeUninit<unsafe_yaml::yaml_parser_t>>()));
         }
     }
 }
