@@ -65,6 +65,8 @@ pub enum Kind {
     Unavailable,
     /// The leader changed without need, or stayed although it could not serve.
     WrongFailoverCount,
+    /// The standby has missed writes during a fault that a region covers with its own replicas.
+    Unprotected,
 }
 
 /// A violated guarantee, with the evidence.

@@ -14,6 +14,8 @@ use tandem_common::env::disk::DiskCondition;
 
 /// The longest that the application's writes may pause.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
+/// How far a standby may be behind at the end of a fault that has not ended protection.
+const LAG_MAX: Duration = Duration::from_secs(5);
 const SLOW_DISK_DELAY: Duration = Duration::from_millis(200);
 const THIN_LINK_DELAY: Duration = Duration::from_millis(40);
 const THIN_LINK_MEGABITS: u64 = 2;
@@ -41,6 +43,9 @@ impl Director<'_> {
         self.pass(fault.duration());
         // Check before healing too, so that a violation shows the status during the fault.
         self.check_liveness(fault, leader, began);
+        if fault.one_node {
+            self.check_protection(fault, began);
+        }
 
         self.act(Act::Heal);
         self.pass(self.plan.lease() / 3);
@@ -110,6 +115,36 @@ impl Director<'_> {
             let history = self.shared.history();
             if history.application_acknowledged.len() > before { Ok(()) } else { Err(format!("{:?}", history.last_errors)) }
         })
+    }
+
+    /// Checks that the standby still gets the writes during a fault that its region or the leader's covers with its own replicas.
+    fn check_protection(&mut self, fault: GrayFault, began: Micros) {
+        let due = self.shared.clock.now() - LAG_MAX.as_micros() as Micros;
+        let history = self.shared.history();
+        let acknowledged = history.documents.iter().filter_map(|(id, attempts)| {
+            let attempt = attempts.iter().find(|attempt| attempt.outcome.written().is_some())?;
+            (began..due).contains(&attempt.span.answered).then(|| (id.clone(), attempt.is_alone, attempt.span.answered))
+        });
+        let acknowledged: Vec<(String, bool, Micros)> = acknowledged.collect();
+        drop(history);
+
+        // Some node of the standby is sound, and what any of them has, the standby has.
+        let ids: Vec<&String> = acknowledged.iter().map(|(id, ..)| id).collect();
+        let copied = self.operator.held_locally(self.leader.other(), &ids);
+        let lacking = ids.iter().filter(|id| !copied.contains(**id)).count();
+        let alone: Vec<Duration> =
+            acknowledged.iter().filter(|(_, is_alone, _)| *is_alone).map(|(.., at)| Duration::from_micros(at - began)).collect();
+        let (first, last) = (alone.iter().min(), alone.iter().max());
+        let summary = format!(
+            "{fault:?}: the standby lacks {lacking} of {} writes; {} were acknowledged alone, from {first:.1?} to {last:.1?}",
+            ids.len(),
+            alone.len()
+        );
+        self.note(&summary);
+        // A standby takes about as long to replace one of its own primaries as this leader is told to wait for it.
+        if lacking > 0 || (fault.at_leader && !alone.is_empty()) {
+            self.report.violations.push(Violation::new(Kind::Unprotected, format!("{summary}; {}", self.operator.describe_pair())));
+        }
     }
 
     /// Checks the time since the fault began, when `leader` led.

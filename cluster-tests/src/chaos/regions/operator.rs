@@ -6,7 +6,7 @@ use crate::client::Client;
 use crate::history::Written;
 use crate::varied::Varied;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The index that is written to.
@@ -197,6 +197,18 @@ impl<'a> Operator<'a> {
         let row = rows.as_array().into_iter().flatten().find(|row| row["shard"] == "0" && row["prirep"] == "p");
         let position = row.and_then(|row| self.addresses[region as usize].iter().position(|node| row["node"] == node.name.as_str()));
         position.ok_or_else(|| format!("{} has no primary: {rows}", region.name()))
+    }
+
+    /// Returns the ids of the documents that any node of a region has, without asking the other region.
+    pub(super) fn held_locally(self, region: Region, ids: &[&String]) -> BTreeSet<String> {
+        let target = format!("/{INDEX}/_mget?_source=false&preference=_local");
+        let mut held = BTreeSet::new();
+        for node in &self.addresses[region as usize] {
+            let Ok((_, answer)) = node.client.json("POST", &target, Some(&json!({"ids": ids}))) else { continue };
+            let found = answer["docs"].as_array().into_iter().flatten().filter(|document| document["found"] == true);
+            held.extend(found.filter_map(|document| document["_id"].as_str().map(str::to_owned)));
+        }
+        held
     }
 
     /// Returns the requested documents that exist in a region.

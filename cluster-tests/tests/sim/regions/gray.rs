@@ -41,6 +41,14 @@ fn writes_resume_when_the_disk_of_the_leader_is_full() {
 }
 
 #[test]
+#[ignore = "ci"]
+fn the_standby_gets_every_write_while_one_node_of_the_leader_is_stalled_or_silent() {
+    let is_chosen = |fault: &GrayFault| fault.at_leader && fault.one_node && matches!(fault.kind, GrayKind::StalledDisk | GrayKind::Silent);
+    let seeds = (1..).zip(GrayFault::all()).filter(|(_, fault)| is_chosen(fault)).map(|(seed, _)| seed);
+    assert_survived(&seeds.collect::<Vec<_>>());
+}
+
+#[test]
 #[ignore = "nightly"]
 fn writes_resume_after_every_gray_failure() {
     let last = (GrayFault::all().len() * SEEDS_PER_FAULT) as u64;

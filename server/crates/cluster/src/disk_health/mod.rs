@@ -154,6 +154,14 @@ impl ClusterService {
         Error::UnavailableShards { reason: format!("the disk of node [{}] {fault}", self.node.name) }
     }
 
+    /// Like [`Self::unless_withdrawn`], for what this node serves to another cluster. Its error makes that turn to another node.
+    ///
+    /// # Errors
+    /// `connect_transport_exception`, at once or when the node withdraws; those of `work`.
+    pub async fn as_gateway<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        self.unless_withdrawn(work).await.map_err(|withdrawal| Error::unreachable(withdrawal.to_string()))?
+    }
+
     /// Runs `work`, unless this node leaves the work to the others because of its disk. Its cluster state then stands still, so it would
     /// never learn where the primaries have gone.
     ///

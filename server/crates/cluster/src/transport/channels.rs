@@ -16,7 +16,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 /// How long establishing a connection may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A connection that receives nothing for this long is pinged.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
+pub(super) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the reply to a ping may take within a cluster.
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the reply to a ping may take from a remote cluster, which may be behind a slow link.

@@ -5,10 +5,12 @@
 //! Each follower shard keeps one call open, and HTTP/2 limits the open calls of a connection, so many shards get further ones.
 
 use super::bulk_window::BulkWindow;
+use super::silence::SilenceWatch;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::Result;
+use tandem_common::env::net::ByteCounts;
 use tonic::transport::Channel;
 
 /// The most long calls on one connection: half of the 1,024 streams that a node of an earlier release allows.
@@ -27,13 +29,15 @@ pub(super) struct Lanes {
     copies: Pool,
     pub(super) votes: Channel,
     pub(super) window: BulkWindow,
+    pub(super) silence: SilenceWatch,
 }
 
 impl Lanes {
-    /// `first` also carries all short calls, and `round_trip` is that of its handshake.
-    pub(super) fn new(first: Channel, round_trip: Duration, connect: Connect) -> Result<Self> {
+    /// `first` also carries all short calls, and `round_trip` is that of its handshake. `counts` has the bytes of all the connections.
+    pub(super) fn new(first: Channel, round_trip: Duration, counts: Arc<ByteCounts>, connect: Connect) -> Result<Self> {
         let streams = Mutex::new(vec![Arc::new(first)]);
-        Ok(Self { votes: connect()?, connect, streams, copies: Pool::default(), window: BulkWindow::new(round_trip) })
+        let (window, silence) = (BulkWindow::new(round_trip), SilenceWatch::new(counts, round_trip));
+        Ok(Self { votes: connect()?, connect, streams, copies: Pool::default(), window, silence })
     }
 
     /// Returns a connection with room for a long call. The caller keeps the `Arc` until its call ends.

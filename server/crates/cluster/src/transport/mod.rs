@@ -19,6 +19,7 @@ mod region_calls;
 mod remote_cluster;
 mod remote_probe;
 mod remote_settings;
+mod silence;
 pub mod status;
 
 pub use channels::{CONNECTION_WINDOW_BYTES, Identity, REMOTE_SILENCE_MAX, STREAM_WINDOW_BYTES, with_port};

@@ -274,7 +274,8 @@ impl RemoteCluster {
     async fn test(self) -> Result<()> {
         const TESTED_MAX: usize = 32;
         let (alias, addresses) = (&self.alias, &self.settings.addresses[..self.settings.addresses.len().min(TESTED_MAX)]);
-        let outcomes = tandem_common::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
+        let outcomes =
+            tandem_common::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address, &self.counts)))).await;
         let mut rest_ports = Vec::new();
         for (address, outcome) in addresses.iter().zip(outcomes) {
             let silent = || OpenFailure::Unavailable(Error::Timeout { reason: format!("[{address}] did not answer in time") });
@@ -470,6 +471,21 @@ impl RemoteCluster {
         outcome
     }
 
+    /// Returns an error once the node behind `calls` has fallen silent while another node of its cluster answers. The caller has a call
+    /// open there, and passes the error to [`Self::noted`].
+    #[tandem_common::boxed]
+    pub async fn until_silent(&self, calls: &HistoryCalls) -> Error {
+        let Some(lanes) = &calls.lanes else { return std::future::pending().await };
+        let another_answers = || async {
+            let mut others = self.nodes.lock().after(&self.settings.addresses);
+            // A proxy passes a new connection to another node.
+            others.retain(|address| address != calls.address() || self.settings.mode != RemoteMode::Sniff);
+            self.open_any(&others, 0, &self.counts).await.is_ok()
+        };
+        lanes.silence.until_given_up(another_answers).await;
+        Error::unreachable(format!("[{}] is silent, while another node of its cluster answers", calls.address()))
+    }
+
     async fn connected(&self) -> Result<HistoryCalls> {
         let began = clock::now();
         let mut connection = self.connection.lock().await;
@@ -480,17 +496,19 @@ impl RemoteCluster {
         if let Some((_, error)) = connection.failure.as_ref().filter(|(at, _)| *at > began) {
             return Err(error.clone());
         }
-        let (address, channel) = self.open_any(connection.next).await.inspect_err(|error| {
+        let addresses = self.nodes.lock().after(&self.settings.addresses);
+        let counts = ByteCounts::part_of(&self.counts);
+        let (address, channel) = self.open_any(&addresses, connection.next, &counts).await.inspect_err(|error| {
             self.contact.lock().failure = Some((error.clone(), clock::wall_millis()));
             connection.failure = Some((clock::now(), error.clone()));
         })?;
         let mut calls = self.calls_over(address.clone(), channel.clone());
         let ping_schedule = self.settings.ping_schedule;
         let dialer = self.dialer.clone();
-        let counts = Arc::clone(&self.counts);
-        let connect = move || connect_remote_when_called(&address, ping_schedule, dialer.clone(), Arc::clone(&counts));
+        let of_lanes = Arc::clone(&counts);
+        let connect = move || connect_remote_when_called(&address, ping_schedule, dialer.clone(), Arc::clone(&of_lanes));
         let mut contact = self.contact.lock();
-        calls.lanes = Some(Arc::new(Lanes::new(channel, contact.round_trip.unwrap_or_default(), Box::new(connect))?));
+        calls.lanes = Some(Arc::new(Lanes::new(channel, contact.round_trip.unwrap_or_default(), counts, Box::new(connect))?));
         contact.is_connected = true;
         contact.connects += 1;
         calls.connection = contact.connects;
@@ -499,15 +517,14 @@ impl RemoteCluster {
 
     /// Tries the addresses in turn, from the one at index `first`. Silent ones do not hold up the rest, since a vote cannot wait for them.
     #[tandem_common::boxed]
-    async fn open_any(&self, first: usize) -> Result<(String, Channel)> {
-        let addresses = self.nodes.lock().after(&self.settings.addresses);
+    async fn open_any(&self, addresses: &[String], first: usize, counts: &Arc<ByteCounts>) -> Result<(String, Channel)> {
         let mut waiting = addresses.iter().cycle().skip(first % addresses.len().max(1)).take(addresses.len());
         let mut last = Error::unreachable(format!("[{}] has no seeds", self.alias));
         let mut attempts = FuturesUnordered::new();
         let mut more = 1;
         loop {
             for address in waiting.by_ref().take(more) {
-                attempts.push(async move { (address, self.open(address).await) });
+                attempts.push(async move { (address, self.open(address, counts).await) });
             }
             match clock::timeout(HEAD_START, attempts.next()).await {
                 Some(Some((address, Ok(channel)))) => return Ok((address.clone(), channel)),
@@ -519,8 +536,8 @@ impl RemoteCluster {
     }
 
     /// Connects to `address` and checks that the node responds to the handshake, and that its cluster is not too old.
-    async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
-        let counts = Some(Arc::clone(&self.counts));
+    async fn open(&self, address: &str, counts: &Arc<ByteCounts>) -> Result<Channel, OpenFailure> {
+        let counts = Some(Arc::clone(counts));
         let channel = connect(address, self.settings.ping_schedule, self.dialer.clone(), counts).await.map_err(OpenFailure::Unavailable)?;
         let calls = self.calls_over(address.to_owned(), channel.clone());
         match self.greeted(&calls).await {

@@ -77,9 +77,16 @@ pub struct TransportStats {
 pub struct ByteCounts {
     received: AtomicU64,
     sent: AtomicU64,
+    /// The counts of a larger set of connections, which get these bytes too.
+    whole: Option<Arc<ByteCounts>>,
 }
 
 impl ByteCounts {
+    /// Returns new counts for some of the connections that `whole` counts.
+    pub fn part_of(whole: &Arc<Self>) -> Arc<Self> {
+        Arc::new(Self { whole: Some(Arc::clone(whole)), ..Self::default() })
+    }
+
     /// The bytes received.
     pub fn received(&self) -> u64 {
         self.received.load(Ordering::Relaxed)
@@ -327,7 +334,7 @@ impl TcpStream {
     }
 
     fn count(&self, [calls, total]: &[AtomicU64; 2], own: fn(&ByteCounts) -> &AtomicU64, bytes: usize) {
-        if let Some(counts) = &self.2 {
+        for counts in std::iter::successors(self.2.as_ref(), |counts| counts.whole.as_ref()) {
             own(counts).fetch_add(bytes as u64, Ordering::Relaxed);
         }
         if self.1.is_some() && bytes > 0 {

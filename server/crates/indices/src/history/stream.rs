@@ -60,7 +60,8 @@ pub fn open(
             biased;
             () = stopping.cancelled() => Err(Error::ShardNotReady { reason: "the node is stopping".into() }),
             () = responses.closed() => Ok(()),
-            outcome = serve(&owned, &context, connection, requests, &responses) => outcome,
+            // A node with a stalled disk never learns that a replica has replaced its primary, and would go on reporting that nothing is new.
+            outcome = owned.cluster.as_gateway(serve(&owned, &context, connection, requests, &responses)) => outcome,
         };
         if let Err(error) = outcome {
             // If the queue is full, the follower gets the error on its next stream.

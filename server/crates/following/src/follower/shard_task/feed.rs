@@ -188,6 +188,7 @@ impl<'a> Feed<'a> {
                 () = self.confirm(&requests) => Ok(()),
                 () = self.pace(&calls) => Ok(()),
                 outcome = self.read(&remote, &calls, sent, &mut is_answered) => outcome,
+                error = remote.until_silent(&calls) => Err(error),
             };
             match remote.noted(&calls, outcome).await {
                 Err(Error::ConnectTransport { .. }) if is_first || is_answered => is_first = false,
