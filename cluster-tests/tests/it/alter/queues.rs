@@ -106,8 +106,11 @@ fn a_request_that_is_repeated_after_a_cancellation_runs_its_pipeline_once() {
     node.must(200, "POST", "/logs-*/_alter/_cancel", None);
     status_when(&node, "logs-*", |status| status["state"] != "running");
 
-    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next"}));
+    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next", "leave_followers": true}));
     assert_eq!(finish(&node, "logs-*")["queue"]["altered"], json!(["logs-1"]));
     node.must(200, "POST", "/logs-*/_refresh", None);
     assert_eq!(get(&node, "/logs-*/_count?q=status:201")["count"], 21);
+
+    let plan = send(&node, 200, "POST", "/logs-*/_alter?dry_run=true", json!({"pipeline": "next"}));
+    assert!(plan["warnings"].to_string().contains("[logs-2] and 1 more have been through this pipeline"), "{plan}");
 }

@@ -10,7 +10,8 @@ use tandem_common::IndexUuid;
 pub struct AlterQueue {
     /// Tells it from other queues of the same name.
     pub id: String,
-    /// The body of the request, as JSON. Each index is planned from it when its turn comes.
+    /// The body of the request, as JSON. Each index is planned from it when its turn comes. It stays, so that no
+    /// pipeline runs twice unnoticed.
     pub request: String,
     /// The throttle of each run.
     pub documents_per_second: Option<u32>,

@@ -53,7 +53,9 @@ pub(super) async fn make(
     }
 
     let sample_documents = (SAMPLE_DOCUMENTS / indices.len().max(1)).max(SAMPLE_DOCUMENTS_MIN);
-    let earlier = state.alter_queues.get(expression).filter(|earlier| is_continued_by(earlier, request));
+    let repeated = state.alter_queues.get(expression).filter(|earlier| repeats_pipeline(earlier, request));
+    // After a complete run, running the pipeline again may be the intention.
+    let earlier = repeated.filter(|earlier| earlier.stop.is_some());
     let (finished, open): (Vec<_>, Vec<_>) = indices.iter().partition(|index| earlier.is_some_and(|earlier| has_altered(earlier, index)));
     let planning: Vec<_> = open.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
     let mut plans = Vec::new();
@@ -74,6 +76,16 @@ pub(super) async fn make(
 
     let mut whole = summed_up(expression, plans, skipped);
     whole.warnings.extend(templates::warnings(&state, &indices, request)?);
+    let is_altered_again = |index: &&Arc<IndexMetadata>| {
+        repeated.is_some_and(|earlier| has_altered(earlier, index)) && queued.iter().any(|queued| queued.name == index.name)
+    };
+    let again: Vec<&str> = indices.iter().filter(is_altered_again).map(|index| index.name.as_str()).collect();
+    if let Some(first) = again.first() {
+        let more = again.len() - 1;
+        whole
+            .warnings
+            .push(format!("[{first}] and {more} more have been through this pipeline in the last alter, and go through it again"));
+    }
     if queued.len() > 1 && would_reach_high_watermark(services, context, &state, copied_bytes).await? {
         whole.warnings.push(format!(
             "the old indices are kept beside the new ones, which need about {} together. A disk will reach the high watermark, at which \
@@ -104,13 +116,14 @@ pub(super) fn named(
     resolve::indices(state, &names, Purpose::Metadata)
 }
 
-/// Whether a request repeats that of a queue which has stopped early. Only the throttle may differ. Pure.
-fn is_continued_by(earlier: &AlterQueue, request: &AlterRequest) -> bool {
-    let unthrottled = |request: &AlterRequest| serde_json::to_value(AlterRequest { documents_per_second: None, ..request.clone() }).ok();
-    // The definitions of an index show whether it was altered. Nothing shows that a pipeline has run on it.
-    request.pipeline.is_some()
-        && earlier.stop.is_some()
-        && serde_json::from_str(&earlier.request).is_ok_and(|before| unthrottled(&before) == unthrottled(request))
+/// Whether a request makes the same change with a pipeline as an earlier queue. The definitions of an index show whether it was altered,
+/// but nothing shows that a pipeline has run on it. Pure.
+fn repeats_pipeline(earlier: &AlterQueue, request: &AlterRequest) -> bool {
+    let is_same = |before: AlterRequest| {
+        (&before.pipeline, &before.mappings, &before.settings, before.shards)
+            == (&request.pipeline, &request.mappings, &request.settings, request.shards)
+    };
+    request.pipeline.is_some() && serde_json::from_str(&earlier.request).is_ok_and(is_same)
 }
 
 /// Whether a queue, or one that it has continued, has altered this index, and not an earlier one of its name. Pure.

@@ -144,10 +144,6 @@ fn current_run<'s>(state: &'s mut ClusterState, queue: &AlterQueue) -> Option<&'
 fn end_if_over(queue: &mut AlterQueue, facts: &Facts) {
     if queue.current.is_none() && (queue.pending.is_empty() || queue.stop.is_some()) {
         queue.ended_millis = Some(facts.at_millis);
-        // A later request is compared with that of a queue which has stopped early, to go on where it stopped.
-        if queue.stop.is_none() {
-            queue.request.clear();
-        }
         queue.detail.clear();
         queue.waiting_since_millis = None;
     }
