@@ -206,7 +206,7 @@ pub struct WatchGroupResponse {
     /// For a group with the option `standby`: the definitions of the kinds whose digests differ from the caller's, in JSON.
     #[prost(bytes = "bytes", tag = "16")]
     pub definitions: ::prost::bytes::Bytes,
-    /// The name of the other cluster of this cluster's pair; empty if it is in none, or if that is the caller.
+    /// The name of the other cluster of this cluster's pair; empty unless that is a third cluster with all these indices.
     #[prost(string, tag = "26")]
     pub partner: ::prost::alloc::string::String,
 }

@@ -221,8 +221,9 @@ impl Finder<'_> {
                 format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
             } else if let Some(partner) = &group.leaders_partner {
                 format!(
-                    "Check that {peer} runs, and the network to its transport port. If it is lost, {partner} is the cluster to fail over to. \
-                     Then connect {here} to {partner}, and follow that with `tandem replication group edit {} --from CONNECTION` at {here}.",
+                    "Check that {peer} runs, and the network to its transport port. If it is lost, {partner} is the cluster to fail over to, \
+                     unless it leads. Then connect {here} to {partner}, and follow that with \
+                     `tandem replication group edit {} --from CONNECTION` at {here}.",
                     quoted(&group.name)
                 )
             } else {

@@ -129,6 +129,11 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     }
     let mut replaced = Vec::new();
     let has_other_connection = followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
+    if followed
+        .is_some_and(|followed| has_other_connection && followed.peer.uuid != group.peer.uuid && !state.followers_of(followed).is_empty())
+    {
+        state.require_feature_level(feature_level::THIRD_REGIONS, "following another cluster with a group that has members")?;
+    }
     let moves_members = has_other_connection && state.feature_level >= feature_level::THIRD_REGIONS;
     let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), moves_members, ..PutGroup::default() };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {

@@ -93,7 +93,7 @@ pub async fn answer_watch_group(
             alone_after: alone_after::offered(&state, &group, request.feature_level)?,
             fingerprint: fingerprint(&state, &group, &indices, &rehearsal_prefixes),
             rehearsal_prefixes,
-            partner: partner(&state, &group).unwrap_or_default().to_owned(),
+            partner: partner(&state, &group, &indices).unwrap_or_default().to_owned(),
             ..wire::WatchGroupResponse::default()
         };
         if group.options.standby {
@@ -120,15 +120,16 @@ fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadat
         also_awaited(state, group, index).iter().for_each(|follower| follower.hash(&mut hasher));
     }
     prefixes.iter().for_each(|prefix| prefix.hash(&mut hasher));
-    partner(state, group).into_iter().for_each(|name| name.hash(&mut hasher));
+    partner(state, group, indices).into_iter().for_each(|name| name.hash(&mut hasher));
     let own = state.groups.get(&group.name).filter(|own| own.peer.uuid == group.peer.uuid);
     own.and_then(|own| own.awaited_metadata()).map(|part| part.last_change()).hash(&mut hasher);
     hasher.finish().max(1)
 }
 
-/// Returns the name of the other cluster of this cluster's pair, unless that is the follower of `group`.
-fn partner<'a>(state: &'a ClusterState, group: &Group) -> Option<&'a str> {
-    state.standby_group().filter(|pair| pair.peer.uuid != group.peer.uuid).map(|pair| pair.peer.name.as_str())
+/// Returns the name of the other cluster of this cluster's pair, if the follower of `group` could get all its `indices` from there.
+fn partner<'a>(state: &'a ClusterState, group: &Group, indices: &[&Arc<IndexMetadata>]) -> Option<&'a str> {
+    let pair = state.standby_group().filter(|pair| pair.peer.uuid != group.peer.uuid)?;
+    indices.iter().all(|index| pair.covers(index)).then_some(pair.peer.name.as_str())
 }
 
 /// Returns the UUID of the follower index that has every acknowledged write of `index`, and that further ones wait for.
