@@ -35,8 +35,7 @@ impl History for HistoryHandlers {
 
     async fn describe_cluster(&self, request: Request<wire::DescribeClusterRequest>) -> RpcResult<wire::DescribeClusterResponse> {
         let context = context_of(&request, Action("internal:transport/handshake"))?;
-        let cluster = &self.services.cluster;
-        answer(cluster.as_gateway(async { Ok(leader::describe_cluster(cluster, &context)) }).await)
+        answer(Ok(leader::describe_cluster(&self.services.cluster, &context)))
     }
 
     async fn begin(&self, request: Request<wire::BeginRequest>) -> RpcResult<wire::BeginResponse> {
