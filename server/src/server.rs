@@ -126,7 +126,7 @@ impl Server {
 
     /// Turns not ready, gives up the role of cluster manager, finishes the requests of clients, and closes the REST port. Ends with the
     /// grace period at the latest.
-    pub(crate) async fn drain(&self) {
+    pub async fn drain(&self) {
         let services = self.node.services();
         let [delay, grace_period] = [SHUTDOWN_DELAY, SHUTDOWN_GRACE_PERIOD].map(|setting| setting.get(&self.config).unwrap_or_default());
         let end = clock::now() + grace_period;

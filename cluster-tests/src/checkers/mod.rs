@@ -67,6 +67,8 @@ pub enum Kind {
     WrongFailoverCount,
     /// The standby has missed writes during a fault that a region covers with its own replicas.
     Unprotected,
+    /// A request has succeeded, and its client was told that it has failed or may have.
+    WrongAnswer,
 }
 
 /// A violated guarantee, with the evidence.

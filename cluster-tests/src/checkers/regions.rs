@@ -68,6 +68,17 @@ pub fn check_documents(documents: &Documents, found: &BTreeMap<String, Written>,
     violations
 }
 
+/// Checks that every write which was sent in one of `periods`, and is among the final documents, was acknowledged.
+pub fn check_answers(documents: &Documents, found: &BTreeMap<String, Written>, periods: &[Span]) -> Vec<Violation> {
+    let is_unanswered = |attempt: &Attempt| {
+        attempt.outcome == Outcome::Unknown && periods.iter().any(|period| (period.sent..period.answered).contains(&attempt.span.sent))
+    };
+    let unanswered = documents.iter().filter(|(id, attempts)| found.contains_key(*id) && attempts.iter().any(is_unanswered));
+    unanswered
+        .map(|(id, attempts)| Violation::new(Kind::WrongAnswer, format!("[{id}] was applied, but got an error: {attempts:?}")))
+        .collect()
+}
+
 /// Checks that an epoch belongs to one cluster, and that none was claimed after a later one.
 pub fn check_claims(claims: &[Claim]) -> Vec<Violation> {
     let reigns = reigns(claims);

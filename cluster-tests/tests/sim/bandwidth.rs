@@ -1,4 +1,6 @@
-//! Limits the bandwidth between simulated hosts, which turmoil cannot do. Connections take turns, and no router queues or drops packets.
+//! Limits the traffic between simulated hosts in ways that turmoil cannot: by bandwidth, or by who has opened the connection.
+//!
+//! Connections take turns, and no router queues or drops packets.
 
 use std::cell::RefCell;
 use std::io;
@@ -12,6 +14,8 @@ use turmoil::net::TcpStream;
 
 /// The most bytes that a connection sends in one turn.
 const TURN_BYTES: usize = 8 << 10;
+/// How often a blocked connection looks whether it is free again.
+const BLOCKED_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One direction of a link that several hosts share.
 struct Bottleneck {
@@ -24,6 +28,8 @@ struct Bottleneck {
 
 thread_local! {
     static BOTTLENECKS: RefCell<Vec<Bottleneck>> = const { RefCell::new(Vec::new()) };
+    /// The pairs of a client and a server between which no request passes.
+    static BLOCKED: RefCell<Vec<(IpAddr, IpAddr)>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Limits the sum of the traffic from some hosts to others, also on open connections.
@@ -32,7 +38,13 @@ pub(crate) fn limit(from: &[IpAddr], to: &[IpAddr], megabits_per_second: u64) {
     BOTTLENECKS.with_borrow_mut(|all| all.push(bottleneck));
 }
 
+/// Holds back what `client` sends on the connections that it opens to `server`.
+pub(crate) fn block(client: IpAddr, server: IpAddr) {
+    BLOCKED.with_borrow_mut(|all| all.push((client, server)));
+}
+
 pub(crate) fn remove_limits() {
+    BLOCKED.with_borrow_mut(Vec::clear);
     BOTTLENECKS.with_borrow_mut(Vec::clear);
 }
 
@@ -41,13 +53,19 @@ pub(crate) struct LimitedStream {
     stream: TcpStream,
     from: IpAddr,
     to: IpAddr,
+    /// Whether this end has opened the connection.
+    is_client: bool,
     /// Ends when the previous write has been transmitted.
     transmission: Option<Pin<Box<Sleep>>>,
 }
 
 impl LimitedStream {
-    pub(crate) fn new(stream: TcpStream) -> io::Result<Self> {
-        Ok(Self { from: stream.local_addr()?.ip(), to: stream.peer_addr()?.ip(), stream, transmission: None })
+    pub(crate) fn accepted(stream: TcpStream) -> io::Result<Self> {
+        Ok(Self { from: stream.local_addr()?.ip(), to: stream.peer_addr()?.ip(), is_client: false, stream, transmission: None })
+    }
+
+    pub(crate) fn opened(stream: TcpStream) -> io::Result<Self> {
+        Ok(Self { is_client: true, ..Self::accepted(stream)? })
     }
 }
 
@@ -60,10 +78,17 @@ impl AsyncRead for LimitedStream {
 impl AsyncWrite for LimitedStream {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
-        if let Some(transmission) = &mut this.transmission {
-            ready!(transmission.as_mut().poll(context));
-            this.transmission = None;
+        loop {
+            if let Some(transmission) = &mut this.transmission {
+                ready!(transmission.as_mut().poll(context));
+                this.transmission = None;
+            }
+            if !this.is_client || !BLOCKED.with_borrow(|all| all.contains(&(this.from, this.to))) {
+                break;
+            }
+            this.transmission = Some(Box::pin(tokio::time::sleep(BLOCKED_POLL_INTERVAL)));
         }
+
         BOTTLENECKS.with_borrow_mut(|all| -> Poll<io::Result<usize>> {
             let Some(link) = all.iter_mut().find(|link| link.from.contains(&this.from) && link.to.contains(&this.to)) else {
                 return Pin::new(&mut this.stream).poll_write(context, bytes);

@@ -11,6 +11,7 @@ use tandem_common::env::disk::{CrashState, DiskCondition, TestDisk, Variant};
 use tandem_config::Config;
 use tandem_search::Server;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
 use turmoil::Sim;
 
 const HTTP_PORT: u16 = 9200;
@@ -23,6 +24,10 @@ pub(crate) struct SimNode {
     life: Rc<Cell<usize>>,
     disk: Option<TestDisk>,
     down: bool,
+    /// Whether the running instance was told to stop.
+    is_stopping: bool,
+    /// Tells it that.
+    stop: Rc<RefCell<Option<oneshot::Sender<()>>>>,
     /// Sends jumps of the monotonic clock to the running instance.
     jumps: Rc<RefCell<Option<UnboundedSender<Duration>>>>,
 }
@@ -44,9 +49,18 @@ impl SimNode {
     ) -> Self {
         let root = root.join(name);
         let life = Rc::new(Cell::new(0));
-        let mut node =
-            Self { name: name.to_owned(), root: root.clone(), life: life.clone(), disk: None, down: false, jumps: Rc::default() };
+        let mut node = Self {
+            name: name.to_owned(),
+            root: root.clone(),
+            life: life.clone(),
+            disk: None,
+            down: false,
+            is_stopping: false,
+            stop: Rc::default(),
+            jumps: Rc::default(),
+        };
         let jumps = node.jumps.clone();
+        let stop = node.stop.clone();
         node.install();
         let settings = [
             ("node.name", name.to_owned()),
@@ -64,6 +78,8 @@ impl SimNode {
             let settings: Vec<(&str, String)> = settings.iter().cloned().chain([("path.data", data)]).chain(named).collect();
             let (sender, mut wanted) = unbounded_channel();
             *jumps.borrow_mut() = Some(sender);
+            let (sender, signal) = oneshot::channel();
+            *stop.borrow_mut() = Some(sender);
             async move {
                 if let Some(cluster) = cluster {
                     world::belong_to(cluster);
@@ -76,8 +92,18 @@ impl SimNode {
                 let mut config = Config::of(settings)?;
                 config.insecure = true;
                 let server = Server::start(config).await?;
-                let error = server.failed().await;
-                eprintln!("a node ended: {error}");
+                let failure = tokio::select! {
+                    biased;
+                    error = server.failed() => Some(error),
+                    Ok(()) = signal => None,
+                };
+                match failure {
+                    Some(error) => eprintln!("a node ended: {error}"),
+                    None => {
+                        Box::pin(server.drain()).await;
+                        Box::pin(server.stop()).await;
+                    }
+                }
                 Ok(())
             }
         });
@@ -120,6 +146,18 @@ impl SimNode {
     /// Whether it is powered off.
     pub(crate) fn is_down(&self) -> bool {
         self.down
+    }
+
+    /// Tells it to stop in order, as SIGTERM does.
+    pub(crate) fn shut_down(&mut self) {
+        if let Some(stop) = self.stop.take() {
+            self.is_stopping = !self.down && stop.send(()).is_ok();
+        }
+    }
+
+    /// Whether it was told to stop, and nobody has asked for it to start since.
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.is_stopping
     }
 
     /// Cuts its power. Any subset of the unsynced writes may survive.
@@ -174,8 +212,9 @@ impl SimNode {
         std::fs::write(folder.join("raft/birthmark"), "of the original").expect("a file can be written");
     }
 
-    /// Powers it on again.
+    /// Powers it on again. One that is still stopping is started when it has exited.
     pub(crate) fn start_again(&mut self, sim: &mut Sim<'_>) {
+        self.is_stopping = false;
         if !self.down {
             return;
         }

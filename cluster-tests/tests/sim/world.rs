@@ -84,7 +84,7 @@ impl simulation::World for TurmoilWorld {
     fn connect(&self, address: SocketAddr) -> Later<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
             let stream = turmoil::net::TcpStream::connect(address).await?;
-            Ok(Box::new(LimitedStream::new(stream)?) as Box<dyn Stream>)
+            Ok(Box::new(LimitedStream::opened(stream)?) as Box<dyn Stream>)
         })
     }
 
@@ -135,7 +135,7 @@ impl Listener for TurmoilListener {
     fn accept(&self) -> Later<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
         Box::pin(async move {
             let (stream, from) = self.0.accept().await?;
-            Ok((Box::new(LimitedStream::new(stream)?) as Box<dyn Stream>, from))
+            Ok((Box::new(LimitedStream::accepted(stream)?) as Box<dyn Stream>, from))
         })
     }
 

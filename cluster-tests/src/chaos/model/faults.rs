@@ -6,6 +6,7 @@ use super::steps::{Call, Step};
 use crate::chaos::regions::operator::GROUP;
 use crate::chaos::regions::{Act, Region};
 use std::time::Duration;
+use tandem_common::env::disk::DiskCondition;
 
 /// The changes before a fault, and those between a takeover and the return of the old leader.
 const BEFORE: usize = 3;
@@ -16,6 +17,8 @@ const WRITE_TIMEOUT: &str = "timeout=1s";
 pub(super) const PATIENCE: Duration = Duration::from_millis(1_300);
 /// A kill comes this long after the request at most, or as soon as that is answered.
 const HEAD_STARTS_MILLIS: [u64; 7] = [10, 20, 40, 70, 120, 1_300, 1_300];
+/// How long a node is cut off or stalled at most. Its cluster removes it in about half of that time.
+const SICKNESS_MILLIS_MAX: usize = 8_000;
 
 impl Director<'_> {
     pub(super) fn round(&mut self, fault: Fault) -> Checked {
@@ -93,6 +96,19 @@ impl Director<'_> {
             Fault::NodeKilled => {
                 let node = self.random.below(self.plan.nodes);
                 self.send_before(call, &[Act::KillNode(leader, node)])
+            }
+            Fault::NodeCutOff | Fault::DiskStalled => {
+                let region = *self.random.pick(&Region::CANDIDATES);
+                let node = self.random.below(self.plan.nodes);
+                let act = if fault == Fault::NodeCutOff {
+                    Act::Isolate(region, node)
+                } else {
+                    Act::SetDisk(region, node, DiskCondition::Stalled)
+                };
+                let response = self.send_around(call, &[act]);
+                let duration = Duration::from_millis(self.random.below(SICKNESS_MILLIS_MAX) as u64);
+                self.pass(duration);
+                response
             }
             Fault::Switch => self.switch(call)?,
             _ => unreachable!("{fault:?} has a round of its own"),

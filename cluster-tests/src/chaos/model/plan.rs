@@ -92,6 +92,10 @@ pub enum Fault {
     FollowerRebuilt,
     /// One node of the leader restarts.
     NodeKilled,
+    /// One node of either cluster is cut off from all others for a while.
+    NodeCutOff,
+    /// The disk of one node of either cluster stalls for a while.
+    DiskStalled,
     /// A copy of the follower runs beside it. The follower is cut off from the leader, and the leader is lost.
     FollowerCloned,
     /// The follower restarts on an old copy of its disks, and the leader may be lost.
@@ -135,6 +139,8 @@ impl Fault {
     pub const OBEYED: [Fault; 3] = [Fault::LeaderFromOldCopy, Fault::IndexingFails, Fault::LostDuringCopy];
     const OTHERS: [Fault; 6] =
         [Fault::Switch, Fault::Switch, Fault::LinkCut, Fault::FollowerKilled, Fault::FollowerRebuilt, Fault::NodeKilled];
+    /// The faults of one node that stays up. Only simulated.
+    const SICK_NODES: [Fault; 2] = [Fault::NodeCutOff, Fault::DiskStalled];
 }
 
 /// One run.
@@ -162,17 +168,17 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// A plan for the simulation, where processor time is scarce: mostly single nodes, and two or three faults.
+    /// A plan for the simulation, with two or three faults. An odd seed has three nodes with replicas in each region.
     pub fn simulated(seed: u64) -> Self {
         let mut random = Random::scrambled(seed);
-        let nodes = if random.percent(4) { 3 } else { 1 };
-        let all = [&Fault::TAKEOVERS[..], &Fault::OTHERS].concat();
+        let nodes = if seed.is_multiple_of(2) { 1 } else { 3 };
+        let all = [&Fault::TAKEOVERS[..], &Fault::OTHERS, &Fault::SICK_NODES].concat();
         let mut faults = vec![*random.pick(&Fault::TAKEOVERS), *random.pick(&all)];
         if random.percent(30) {
             faults.push(*random.pick(&all));
         }
         random.shuffle(&mut faults);
-        let (south, distance_millis) = (random.percent(if nodes == 3 { 50 } else { 15 }), *random.pick(&[0, 10, 30]));
+        let (south, distance_millis) = (random.percent(15), *random.pick(&[0, 10, 30]));
         // South would be ahead of an east from the past.
         if !south && random.percent(30) {
             faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::COPIES));
@@ -184,7 +190,7 @@ impl Plan {
             faults.insert(random.below(faults.len() + 1), Fault::DuringAlter(*random.pick(&AlterStep::ALL)));
         }
         let lease_millis = if nodes == 3 { 2_000 } else { 1_000 };
-        Self { nodes, south, lease_millis, distance_millis, faults, ..Self::with_processes(seed, 0) }
+        Self { nodes, south, lease_millis, distance_millis, faults, alter_faults: all, ..Self::with_processes(seed, 0) }
     }
 
     /// A plan for real processes with this many takeovers, and another fault after every second one.

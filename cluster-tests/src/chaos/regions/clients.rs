@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// Each region has two writers: one with a long timeout and one with a short timeout.
 pub(super) const WRITERS: usize = 4;
+/// The first writers have the long timeout.
+const PATIENT_WRITERS: usize = 2;
 /// The long `timeout`, as a multiple of the lease. These requests outlast a takeover.
 const PATIENCE_LEASES: u32 = 4;
 /// The short `timeout`. Writers that use it retry a `create` whose outcome is unknown.
@@ -102,7 +104,7 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
             }
             Pace::Light | Pace::Full if number < WRITERS => {
                 let writer = Writer { shared, region, client, id: format!("{number}-{count}") };
-                let outcome = if number < 2 { writer.index(plan.lease() * PATIENCE_LEASES) } else { writer.create() };
+                let outcome = if number < PATIENT_WRITERS { writer.index(plan.lease() * PATIENCE_LEASES) } else { writer.create() };
                 spread(plan, &mut random) * if pace == Pace::Light || outcome == Outcome::Refused { SLOWER } else { 1 }
             }
             _ => IDLE_PAUSE,
@@ -136,6 +138,11 @@ pub(super) fn run_application(shared: &Shared, addresses: &Addresses) {
         }
     }
     shared.history().ended += 1;
+}
+
+/// Whether a document is from a writer with the long timeout.
+pub(super) fn is_patient(id: &str) -> bool {
+    id.split_once('-').and_then(|(writer, _)| writer.parse::<usize>().ok()).is_some_and(|writer| writer < PATIENT_WRITERS)
 }
 
 fn spread(plan: &Plan, random: &mut Random) -> Duration {

@@ -1,7 +1,7 @@
 //! Drives a run: the setup, the rounds of faults, and the final checks.
 
-use super::clients::{Pace, Shared};
-use super::operator::{Answer, LOOK_PAUSE_MIN, Operator};
+use super::clients::{self, Pace, Shared};
+use super::operator::{Answer, LOOK_PAUSE_MIN, Operator, led_epoch};
 use super::plan::{Fault, Plan};
 use super::{Act, Addresses, Counts, Region, Report, Stage};
 use crate::checkers::forecasts::{self, NoLoss};
@@ -9,12 +9,16 @@ use crate::checkers::regions::{self, Promise};
 use crate::checkers::{Kind, Violation};
 use crate::history::{Micros, Outcome, Span};
 use crate::random::Random;
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The timeout for any state that the clusters must reach without intervention.
 const LIMIT: Duration = Duration::from_secs(60);
-/// The same with a gray failure, after which disk checks and retries with long intervals have to run.
-const GRAY_TIMEOUT: Duration = Duration::from_secs(180);
+/// The same if [`Plan::recovers_slowly`].
+const SLOW_RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
+/// How long a running leader without a witness may take to learn that it was replaced, once it reaches its successor.
+const REPLACEMENT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Executes a [`Plan`] on real or simulated clusters.
 pub(super) struct Director<'a> {
@@ -29,8 +33,12 @@ pub(super) struct Director<'a> {
     stage: &'a mut dyn Stage,
     pub(super) report: Report,
     /// When the present round began. Earlier writes may have been lost by right.
-    round_began: Micros,
+    pub(super) round_began: Micros,
     no_loss_claims: Vec<NoLoss>,
+    /// The times in which nothing was broken, so that a write which was sent and applied must have been answered.
+    pub(super) calm_periods: Vec<Span>,
+    /// The settings of both clusters under each leader, as they first were.
+    settings: BTreeMap<Region, Value>,
 }
 
 impl<'a> Director<'a> {
@@ -45,6 +53,8 @@ impl<'a> Director<'a> {
             stage,
             round_began: 0,
             no_loss_claims: Vec::new(),
+            calm_periods: Vec::new(),
+            settings: BTreeMap::new(),
             report: Report { counts: Counts { runs: 1, ..Counts::default() }, ..Report::default() },
         }
     }
@@ -111,6 +121,9 @@ impl<'a> Director<'a> {
                 return Ok(false);
             }
             self.act(Act::Heal);
+            if plan.is_pair && plan.forwards && !self.has_failover && self.leader != before {
+                self.check_former_leader(before, *fault)?;
+            }
             // Delayed messages arrive now, and the old leader may not know of the takeover yet.
             self.pass(plan.lease() / 3);
             self.shared.history().pace = Pace::Light;
@@ -141,6 +154,36 @@ impl<'a> Director<'a> {
             self.retry_until_ok("allowing the leader to go on alone", || operator.allow_alone(leader))?;
         }
         self.note("settled");
+        self.check_settings()
+    }
+
+    /// Checks that a round trip of the leadership has changed no setting.
+    fn check_settings(&mut self) -> Answer<()> {
+        let operator = self.operator;
+        let now = self.retry_until_ok("reading the settings", || operator.settings())?;
+        let first = self.settings.entry(self.leader).or_insert_with(|| now.clone());
+        if *first != now {
+            let detail = format!("under the leader {}, the settings were {first}, and now are {now}", self.leader.name());
+            self.report.violations.push(Violation::new(Kind::Diverged, detail));
+        }
+        Ok(())
+    }
+
+    /// Checks that the former leader of a pair without a witness stops taking writes, now that it reaches its successor.
+    fn check_former_leader(&mut self, former: Region, fault: Fault) -> Answer<()> {
+        let (operator, healed) = (self.operator, self.shared.clock.now());
+        self.retry_until_ok("starting the former leader", || operator.is_whole(former))?;
+        let leads = || operator.addresses[former as usize].iter().any(|node| led_epoch(&node.client).is_some());
+        let has_stopped = operator.insist_for(REPLACEMENT_TIMEOUT, || if leads() { Err(()) } else { Ok(()) }).is_ok();
+
+        // A cluster that starts asks before it takes a write.
+        let was_running = matches!(fault, Fault::LeaderCutOff | Fault::Switch);
+        let since = if was_running { self.shared.clock.now() } else { healed };
+        self.pass(Duration::from_secs(1));
+        if !has_stopped || self.shared.history().acknowledged_at[former as usize] > since {
+            let detail = format!("{} leads although it was replaced; {}", former.name(), operator.describe_pair());
+            self.report.violations.push(Violation::new(Kind::TwoLeaders, detail));
+        }
         Ok(())
     }
 
@@ -209,12 +252,15 @@ impl<'a> Director<'a> {
         }
         self.report.violations.extend(forecasts::check(&self.no_loss_claims, &documents, &found));
         self.report.violations.extend(regions::check_documents(&documents, &found, promise));
+
+        let patient: regions::Documents = documents.into_iter().filter(|(id, _)| clients::is_patient(id)).collect();
+        self.report.violations.extend(regions::check_answers(&patient, &found, &self.calm_periods));
         Ok(())
     }
 
     /// Repeats `attempt` until it succeeds or times out.
     pub(super) fn retry_until_ok<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
-        let timeout = if self.plan.gray.is_some() { GRAY_TIMEOUT } else { LIMIT };
+        let timeout = if self.plan.recovers_slowly() { SLOW_RECOVERY_TIMEOUT } else { LIMIT };
         self.operator.insist_for(timeout, attempt).map_err(|problem| format!("{what} takes more than {timeout:?}: {problem}"))
     }
 

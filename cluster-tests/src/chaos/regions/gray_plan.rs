@@ -36,6 +36,10 @@ pub enum GrayKind {
     SilentWitnessLink,
     /// Its links have little bandwidth, while the standby copies an index.
     ThinLink,
+    /// One node has lost the other nodes of its cluster. It still reaches the other two clusters.
+    CutFromCluster,
+    /// The connections that it opens to the other two clusters carry nothing. Theirs to it work.
+    Firewalled,
 }
 
 impl GrayKind {
@@ -59,7 +63,8 @@ impl GrayFault {
     pub fn all() -> Vec<Self> {
         let regions = GrayKind::LOCAL.into_iter().chain(GrayKind::REGIONAL).map(|kind| (kind, false));
         let nodes = GrayKind::LOCAL.map(|kind| (kind, true));
-        regions.chain(nodes).flat_map(|(kind, one_node)| [true, false].map(|at_leader| Self { kind, at_leader, one_node })).collect()
+        let kinds = regions.chain(nodes).chain([(GrayKind::CutFromCluster, true), (GrayKind::Firewalled, false)]);
+        kinds.flat_map(|(kind, one_node)| [true, false].map(|at_leader| Self { kind, at_leader, one_node })).collect()
     }
 
     pub(super) fn region(self, leader: Region) -> Region {
@@ -70,9 +75,16 @@ impl GrayFault {
     pub(super) fn needs_failover(self) -> bool {
         let is_disabling = match self.kind {
             GrayKind::FloodStage | GrayKind::FullDisk | GrayKind::StalledDisk | GrayKind::Silent | GrayKind::Deaf | GrayKind::Mute => true,
+            GrayKind::Firewalled => true,
+            GrayKind::CutFromCluster => false,
             GrayKind::SlowDisk | GrayKind::SilentLink | GrayKind::OneWayLink | GrayKind::SilentWitnessLink | GrayKind::ThinLink => false,
         };
         is_disabling && self.at_leader && !self.one_node
+    }
+
+    /// Whether each node that falls behind hears from the witness or from the other cluster that others serve.
+    pub(super) fn is_noticed(self) -> bool {
+        matches!(self.kind, GrayKind::CutFromCluster | GrayKind::Firewalled | GrayKind::SilentLink | GrayKind::OneWayLink)
     }
 
     pub(super) fn duration(self) -> Duration {
@@ -90,14 +102,20 @@ impl Plan {
         let fault = faults[position % faults.len()];
         let is_varied = position >= faults.len();
         let mut random = Random::scrambled(seed);
-        let mut nodes = if is_varied && random.percent(20) { [3, 3] } else { [1, 1] };
+        let mut nodes = if is_varied && random.percent(65) { [3, 3] } else { [1, 1] };
         if fault.one_node {
             nodes[fault.region(Region::East) as usize] = 3;
         }
+        let shards = match fault.kind {
+            // Each of three nodes then lacks a shard.
+            GrayKind::CutFromCluster => 3,
+            _ if is_varied && random.percent(30) => 2,
+            _ => 1,
+        };
         Self {
             seed,
             nodes,
-            shards: if is_varied && random.percent(30) { 2 } else { 1 },
+            shards,
             mode: Mode::Alone,
             forwards: true,
             is_pair: true,

@@ -5,17 +5,10 @@ use super::director::Director;
 use super::gray_plan::{GrayFault, GrayKind};
 use super::operator::Answer;
 use super::{Act, Region};
-use crate::checkers::liveness::longest_pause;
-use crate::checkers::{Kind, Violation};
-use crate::history::Micros;
 use serde_json::json;
 use std::time::Duration;
 use tandem_common::env::disk::DiskCondition;
 
-/// The longest that the application's writes may pause.
-const PAUSE_MAX: Duration = Duration::from_secs(15);
-/// How far a standby may be behind at the end of a fault that has not ended protection.
-const LAG_MAX: Duration = Duration::from_secs(5);
 const SLOW_DISK_DELAY: Duration = Duration::from_millis(200);
 const THIN_LINK_DELAY: Duration = Duration::from_millis(40);
 const THIN_LINK_MEGABITS: u64 = 2;
@@ -40,12 +33,13 @@ impl Director<'_> {
         self.note(&format!("{fault:?} while {} leads", leader.name()));
         self.report.counts.faults += 1;
         self.inject_gray(fault)?;
-        self.pass(fault.duration());
+        self.read_throughout(fault, began);
         // Check before healing too, so that a violation shows the status during the fault.
         self.check_liveness(fault, leader, began);
         if fault.one_node {
             self.check_protection(fault, began);
         }
+        self.check_stated_loss(began);
 
         self.act(Act::Heal);
         self.pass(self.plan.lease() / 3);
@@ -77,6 +71,8 @@ impl Director<'_> {
             GrayKind::SilentLink => self.act(Act::Cut(region, region.other())),
             GrayKind::OneWayLink => self.act(Act::Mute { from: region, to: region.other() }),
             GrayKind::SilentWitnessLink => self.act(Act::Cut(region, Region::Witness)),
+            GrayKind::CutFromCluster => self.act(Act::CutNode { region, node: node.unwrap_or_default(), from: region }),
+            GrayKind::Firewalled => others.into_iter().for_each(|to| self.act(Act::Firewall { from: region, to })),
             GrayKind::ThinLink => {
                 self.act(Act::Throttle { region, delay: THIN_LINK_DELAY, megabits_per_second: THIN_LINK_MEGABITS });
                 // A clone has no history, so the standby has to copy its files.
@@ -115,62 +111,5 @@ impl Director<'_> {
             let history = self.shared.history();
             if history.application_acknowledged.len() > before { Ok(()) } else { Err(format!("{:?}", history.last_errors)) }
         })
-    }
-
-    /// Checks that the standby still gets the writes during a fault that its region or the leader's covers with its own replicas.
-    fn check_protection(&mut self, fault: GrayFault, began: Micros) {
-        let due = self.shared.clock.now() - LAG_MAX.as_micros() as Micros;
-        let history = self.shared.history();
-        let acknowledged = history.documents.iter().filter_map(|(id, attempts)| {
-            let attempt = attempts.iter().find(|attempt| attempt.outcome.written().is_some())?;
-            (began..due).contains(&attempt.span.answered).then(|| (id.clone(), attempt.is_alone, attempt.span.answered))
-        });
-        let acknowledged: Vec<(String, bool, Micros)> = acknowledged.collect();
-        drop(history);
-
-        // Some node of the standby is sound, and what any of them has, the standby has.
-        let ids: Vec<&String> = acknowledged.iter().map(|(id, ..)| id).collect();
-        let copied = self.operator.held_locally(self.leader.other(), &ids);
-        let lacking = ids.iter().filter(|id| !copied.contains(**id)).count();
-        let alone: Vec<Duration> =
-            acknowledged.iter().filter(|(_, is_alone, _)| *is_alone).map(|(.., at)| Duration::from_micros(at - began)).collect();
-        let (first, last) = (alone.iter().min(), alone.iter().max());
-        let summary = format!(
-            "{fault:?}: the standby lacks {lacking} of {} writes; {} were acknowledged alone, from {first:.1?} to {last:.1?}",
-            ids.len(),
-            alone.len()
-        );
-        self.note(&summary);
-        // A standby takes about as long to replace one of its own primaries as this leader is told to wait for it.
-        if lacking > 0 || (fault.at_leader && !alone.is_empty()) {
-            self.report.violations.push(Violation::new(Kind::Unprotected, format!("{summary}; {}", self.operator.describe_pair())));
-        }
-    }
-
-    /// Checks the time since the fault began, when `leader` led.
-    fn check_liveness(&mut self, fault: GrayFault, leader: Region, began: Micros) {
-        let shared = self.shared;
-        let history = shared.history();
-        let gap = longest_pause(&history.application_acknowledged, began..shared.clock.now());
-        let mut claims: Vec<_> = history.claims.iter().filter(|claim| claim.span.sent >= began).copied().collect();
-        let errors = history.last_errors.clone();
-        drop(history);
-
-        claims.sort_by_key(|claim| claim.epoch);
-        let mut leaders: Vec<&str> = std::iter::once(leader.name()).chain(claims.iter().map(|claim| claim.cluster)).collect();
-        leaders.dedup();
-        let failovers = leaders.len() - 1;
-        let expected = usize::from(fault.needs_failover());
-        let pause = Duration::from_micros(gap.end - gap.start);
-        let offset = Duration::from_micros(gap.start - began);
-        let summary = format!(
-            "{fault:?}: writes paused for {pause:.1?}, from {offset:.1?} into the fault; {failovers} failovers, {expected} expected"
-        );
-        self.note(&summary);
-        if pause > PAUSE_MAX || failovers != expected {
-            let kind = if pause > PAUSE_MAX { Kind::Unavailable } else { Kind::WrongFailoverCount };
-            let detail = format!("{summary}; last errors of east and west: {errors:?}; {}", self.operator.describe_pair());
-            self.report.violations.push(Violation::new(kind, detail));
-        }
     }
 }

@@ -7,18 +7,22 @@
 //! - *How it fails*: violations go into the report. An expected state that is not reached in time is also a violation.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
+mod answers;
 mod clients;
 mod director;
+mod disruptions;
 mod forecast;
+mod gray_checks;
 mod gray_plan;
 mod gray_round;
+mod operations;
 pub(super) mod operator;
 mod plan;
 pub mod processes;
 mod rounds;
 
 pub use gray_plan::{GrayFault, GrayKind};
-pub use plan::{Fault, Mode, Plan, changed_by};
+pub use plan::{Activity, Fault, Mode, Plan, changed_by};
 
 use crate::checkers::Violation;
 use crate::client::Client;
@@ -84,6 +88,10 @@ pub enum Act {
     Kill(Region),
     /// One node loses power.
     KillNode(Region, usize),
+    /// All nodes of a region get the signal to stop. They stay down.
+    ShutDown(Region),
+    /// One node gets that signal.
+    ShutDownNode(Region, usize),
     /// All nodes of a region lose power and their disks.
     Wipe(Region),
     /// The disks of a running region are copied at one instant. The copy replaces an earlier one.
@@ -102,6 +110,10 @@ pub enum Act {
     Mute { from: Region, to: Region },
     /// One node receives no messages from any other node, in any region.
     Isolate(Region, usize),
+    /// One node is partitioned from the nodes of one region, which may be its own.
+    CutNode { region: Region, node: usize, from: Region },
+    /// The connections that one region opens to another carry no requests. Those in the other direction work. Only simulated.
+    Firewall { from: Region, to: Region },
     /// Sets the latency between two regions. Only simulated.
     Delay(Region, Region, Duration),
     /// The links between a region and all others get this one-way latency and bandwidth. Only one region at a time.

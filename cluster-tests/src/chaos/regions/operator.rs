@@ -14,6 +14,7 @@ pub(super) const INDEX: &str = "shop-orders";
 pub(in crate::chaos) const GROUP: &str = "/_plugins/_replication/_group/shop";
 /// The timeout of a leadership probe. A node answers it from local state.
 const PROBE_LIMIT: Duration = Duration::from_millis(400);
+const LOCAL_READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long any other request may take.
 pub(in crate::chaos) const REQUEST_LIMIT: Duration = Duration::from_secs(40);
 /// The initial and the maximum polling interval.
@@ -125,6 +126,7 @@ impl<'a> Operator<'a> {
             definition["pattern"] = json!("*");
             definition["standby"] = json!(true);
             definition["forward_requests"] = json!(self.plan.forwards);
+            definition["refuse_writes_if_replaced"] = json!(self.plan.forwards);
             if self.plan.gray.is_some() {
                 definition["refuse_stale_reads"] = json!(true);
             }
@@ -191,6 +193,21 @@ impl<'a> Operator<'a> {
         statuses.join("; ")
     }
 
+    /// Returns the settings of the index and of the cluster in both candidates, without those that identify one copy of an index.
+    pub(super) fn settings(self) -> Answer {
+        let mut settings = json!({});
+        for region in Region::CANDIDATES {
+            let mut index = self.send(region, "GET", &format!("/{INDEX}/_settings?flat_settings=true"), None)?[INDEX]["settings"].take();
+            if let Some(index) = index.as_object_mut() {
+                index.retain(|key, _| !key.ends_with(".uuid") && !key.ends_with(".creation_date"));
+                index.sort_keys();
+            }
+            let cluster = self.send(region, "GET", "/_cluster/settings?flat_settings=true", None)?;
+            settings[region.name()] = json!({"index": index, "cluster": cluster});
+        }
+        Ok(settings)
+    }
+
     /// Returns the position of the node that has the first primary.
     pub(super) fn primary(self, region: Region) -> Answer<usize> {
         let rows = self.send(region, "GET", &format!("/_cat/shards/{INDEX}?format=json&h=shard,prirep,node"), None)?;
@@ -204,7 +221,9 @@ impl<'a> Operator<'a> {
         let target = format!("/{INDEX}/_mget?_source=false&preference=_local");
         let mut held = BTreeSet::new();
         for node in &self.addresses[region as usize] {
-            let Ok((_, answer)) = node.client.json("POST", &target, Some(&json!({"ids": ids}))) else { continue };
+            // A node that has lost its cluster waits for the shards that it lacks.
+            let client = node.client.clone().with_silence_limit(LOCAL_READ_TIMEOUT);
+            let Ok((_, answer)) = client.json("POST", &target, Some(&json!({"ids": ids}))) else { continue };
             let found = answer["docs"].as_array().into_iter().flatten().filter(|document| document["found"] == true);
             held.extend(found.filter_map(|document| document["_id"].as_str().map(str::to_owned)));
         }

@@ -86,6 +86,28 @@ pub enum Fault {
     Switch,
     /// Failover is enabled while the node of the leader's primary is cut off; then the whole leader is cut off. Only in the first round.
     SwitchedOnWhileCutOff,
+    /// The index gets a write block, and loses it again, while writes are on their way.
+    WritesBlocked,
+    /// All nodes of the leader are stopped in order.
+    LeaderShutDown,
+    /// The follower is lost at some step of a switchover.
+    FollowerLostInSwitchover,
+    /// The leader is lost at some step of a switchover.
+    LeaderLostInSwitchover,
+    /// One random fault, or two that overlap, hit a node, a region or a link at some step of this activity.
+    During(Activity),
+}
+
+/// What the clusters are doing when a random fault hits them. The model test does the same for an online reindex.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Activity {
+    /// Nothing but replication.
+    Replication,
+    Switchover,
+    /// A former leader returns.
+    Rejoin,
+    /// The follower copies the files of a new index.
+    Bootstrap,
 }
 
 impl Fault {
@@ -109,6 +131,17 @@ impl Fault {
         Fault::LeaderSlowThenCutOff,
         Fault::RetriesThenBothLost,
         Fault::ClocksApart,
+    ];
+    /// The faults that hit writes in flight, or an operation. Only simulated.
+    const TIMED: [Fault; 8] = [
+        Fault::WritesBlocked,
+        Fault::LeaderShutDown,
+        Fault::FollowerLostInSwitchover,
+        Fault::LeaderLostInSwitchover,
+        Fault::During(Activity::Replication),
+        Fault::During(Activity::Switchover),
+        Fault::During(Activity::Rejoin),
+        Fault::During(Activity::Bootstrap),
     ];
     const BY_HAND: [Fault; 5] = [Fault::LeaderLost, Fault::LeaderCutOff, Fault::LinkCutThenLeaderLost, Fault::BothLost, Fault::Switch];
 }
@@ -140,28 +173,34 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// A plan for the simulation, where processor time is scarce: mostly single nodes, one or two rounds and a light load.
+    /// A plan for the simulation, with one or two rounds and a light load. An odd seed has three nodes with replicas in each region.
     pub fn simulated(seed: u64) -> Self {
         let mut random = Random::scrambled(seed);
-        let nodes = match random.below(40) {
+        let nodes = match random.below(20) {
+            _ if !seed.is_multiple_of(2) => [3, 3],
             0 => [3, 1],
             1 => [1, 3],
-            2 if random.percent(50) => [3, 3],
             _ => [1, 1],
         };
         let mode = mode(&mut random);
-        let mut choices = if !mode.has_witness() { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &Fault::SIMULATED].concat() };
+
+        let mut choices = Fault::BY_HAND.to_vec();
+        if mode.has_witness() {
+            choices = [&Fault::COMMON[..], &Fault::SIMULATED, &Fault::TIMED, &Fault::TIMED].concat();
+        }
         if mode == Mode::Strict {
             choices.push(Fault::ClocksWild);
         }
         if mode == Mode::Alone {
             choices.extend([Fault::LinkCutThenLeaderLost; 4]);
         }
+
         let rounds = *random.pick(&[1, 1, 1, 1, 1, 1, 2, 2, 2, 4]);
         let mut faults: Vec<Fault> = (0..rounds).map(|_| *random.pick(&choices)).collect();
-        if nodes[0] > 1 && mode.has_witness() {
-            faults[0] = *random.pick(&[Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost, faults[0]]);
+        if nodes[0] > 1 && mode.has_witness() && random.percent(10) {
+            faults[0] = *random.pick(&[Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost]);
         }
+
         Self {
             seed,
             nodes,
@@ -221,6 +260,11 @@ impl Plan {
         if self.gray.is_some() { ALONE_AFTER_MILLIS } else { self.lease_millis / 3 }
     }
 
+    /// Whether a disk may be full or stalled, after which checks and retries with long intervals have to run.
+    pub(super) fn recovers_slowly(&self) -> bool {
+        self.gray.is_some() || self.faults.iter().any(|fault| matches!(fault, Fault::During(_)))
+    }
+
     /// Whether failover is switched on only in the first round.
     pub(super) fn arms_late(&self) -> bool {
         self.faults.first() == Some(&Fault::SwitchedOnWhileCutOff)
@@ -260,6 +304,11 @@ mod tests {
     fn two_thousand_seeds_play_every_simulated_fault() {
         let played: BTreeSet<Fault> = (1..=2_000).flat_map(|seed| Plan::simulated(seed).faults).collect();
         let rare = [Fault::ClocksWild, Fault::LinkCutThenPrimaryLost, Fault::SwitchedOnWhileCutOff];
-        assert_eq!(played, BTreeSet::from_iter([&Fault::COMMON[..], &Fault::SIMULATED, &rare].concat()));
+        assert_eq!(played, BTreeSet::from_iter([&Fault::COMMON[..], &Fault::SIMULATED, &Fault::TIMED, &rare].concat()));
+    }
+
+    #[test]
+    fn half_of_the_seeds_have_three_nodes_in_each_region() {
+        assert!((1..=500).filter(|seed| Plan::simulated(*seed).nodes == [3, 3]).count() >= 250);
     }
 }

@@ -176,6 +176,17 @@ impl Stage for Processes {
         match act {
             Act::Kill(region) => self.nodes(region).iter_mut().for_each(TestNode::kill),
             Act::KillNode(region, node) => self.nodes(region)[node].kill(),
+            Act::ShutDown(region) => std::thread::scope(|scope| {
+                for node in self.nodes(region).iter_mut().filter(|node| node.process_id().is_some()) {
+                    scope.spawn(move || node.terminate());
+                }
+            }),
+            Act::ShutDownNode(region, node) => {
+                let node = &mut self.nodes(region)[node];
+                if node.process_id().is_some() {
+                    node.terminate();
+                }
+            }
             Act::Wipe(region) => self.nodes(region).iter_mut().for_each(|node| {
                 node.kill();
                 node.wipe();
@@ -191,6 +202,11 @@ impl Stage for Processes {
                 let isolated = self.numbers(region)[node];
                 let others: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| *number != isolated).collect();
                 self.cut(&[isolated], &others);
+            }
+            Act::CutNode { region, node, from } => {
+                let cut_off = self.numbers(region)[node];
+                let others: Vec<usize> = self.numbers(from).into_iter().filter(|number| *number != cut_off).collect();
+                self.cut(&[cut_off], &others);
             }
             Act::Throttle { region, delay, megabits_per_second } => self.throttle(region, delay, megabits_per_second),
             Act::SetDisk(region, node, condition) => {
@@ -212,7 +228,7 @@ impl Stage for Processes {
                 }
                 Region::STAGED.into_iter().for_each(|region| self.start(region));
             }
-            Act::Delay(..) | Act::SlowDisks(..) | Act::SetWallClock(..) | Act::GainTime(..) => {}
+            Act::Firewall { .. } | Act::Delay(..) | Act::SlowDisks(..) | Act::SetWallClock(..) | Act::GainTime(..) => {}
         }
     }
 }

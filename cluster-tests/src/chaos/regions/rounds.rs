@@ -17,7 +17,7 @@ const WAIT_LEASES: u32 = 3;
 
 /// Whether the follower has to take over.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Takeover {
+pub(super) enum Takeover {
     Required,
     Possible,
 }
@@ -164,6 +164,11 @@ impl Director<'_> {
             }
             Fault::Switch => return self.promote(),
             Fault::SwitchedOnWhileCutOff => self.switch_on_while_cut_off()?,
+            Fault::WritesBlocked => return self.block_writes(),
+            Fault::LeaderShutDown => return self.shut_leader_down(usually),
+            Fault::FollowerLostInSwitchover => return self.lose_follower_in_switchover(),
+            Fault::LeaderLostInSwitchover => return self.lose_leader_in_switchover(),
+            Fault::During(activity) => return self.disrupt(activity, usually),
         };
         self.await_takeover(takeover)
     }
@@ -187,7 +192,7 @@ impl Director<'_> {
     }
 
     /// A region loses power. Its connections are either closed or left to drop packets.
-    fn lose(&mut self, region: Region) {
+    pub(super) fn lose(&mut self, region: Region) {
         if self.random.percent(50) {
             self.cut_off(region);
         }
@@ -222,7 +227,7 @@ impl Director<'_> {
         Ok(Takeover::Possible)
     }
 
-    fn await_takeover(&mut self, takeover: Takeover) -> Answer<()> {
+    pub(super) fn await_takeover(&mut self, takeover: Takeover) -> Answer<()> {
         if !self.has_failover {
             self.pass_up_to(self.plan.lease() / 2);
             self.record_forecasts(self.leader.other());

@@ -1,7 +1,7 @@
 //! Simulates gray failures of a protected pair, one for each seed.
 //!
 //! To repeat a seed with logs: `TANDEM_SIM_SEED=5 cargo test --test sim one_gray_seed -- --ignored --nocapture`.
-//! `TANDEM_SIM_SEEDS=1-32` chooses the seeds of the nightly test.
+//! `TANDEM_SIM_SEEDS=1-36` chooses the seeds of the nightly test.
 
 use super::{PLAN_VARIABLE, given_seeds, run_in_this_process};
 use crate::children;
@@ -44,6 +44,14 @@ fn writes_resume_when_the_disk_of_the_leader_is_full() {
 #[ignore = "ci"]
 fn the_standby_gets_every_write_while_one_node_of_the_leader_is_stalled_or_silent() {
     let is_chosen = |fault: &GrayFault| fault.at_leader && fault.one_node && matches!(fault.kind, GrayKind::StalledDisk | GrayKind::Silent);
+    let seeds = (1..).zip(GrayFault::all()).filter(|(_, fault)| is_chosen(fault)).map(|(seed, _)| seed);
+    assert_survived(&seeds.collect::<Vec<_>>());
+}
+
+#[test]
+#[ignore = "ci"]
+fn no_stale_read_is_served_by_a_node_that_has_lost_its_cluster_or_a_leader_behind_a_firewall() {
+    let is_chosen = |fault: &GrayFault| fault.at_leader && matches!(fault.kind, GrayKind::CutFromCluster | GrayKind::Firewalled);
     let seeds = (1..).zip(GrayFault::all()).filter(|(_, fault)| is_chosen(fault)).map(|(seed, _)| seed);
     assert_survived(&seeds.collect::<Vec<_>>());
 }

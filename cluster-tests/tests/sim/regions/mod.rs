@@ -33,8 +33,9 @@ const PLAN_VARIABLE: &str = "TANDEM_SIM_PLAN";
 const ONE_SEED: &str = "regions::a_single_seed";
 /// The seeds of `TANDEM_ROUNDS=full`.
 const SEEDS: RangeInclusive<u64> = 1..=2_000;
-/// The first seeds. They are split into parts, and each check runs one part.
-const SHARED_SEEDS: RangeInclusive<u64> = 1..=120;
+/// The first seeds. They are split into parts, and each check runs one part. Its odd seeds have three nodes in each region and cost several
+/// times as much, so only the tier `ci` runs them.
+const SHARED_SEEDS: RangeInclusive<u64> = 1..=240;
 const PARTS: u64 = 60;
 /// At least one of these seeds must expose a planted bug.
 const HUNTED: RangeInclusive<u64> = 1..=40;
@@ -48,7 +49,13 @@ fn seeds_of(parts: u64) -> Vec<u64> {
     if let Some(seeds) = given_seeds() {
         return seeds;
     }
-    share::part(parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % parts == part).collect())
+    share::part(parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % (parts * 2) == part * 2).collect())
+}
+
+/// Returns this check's share of the seeds that have three nodes in each region.
+fn large_seeds() -> Vec<u64> {
+    let part = share::part(PARTS).unwrap_or_default();
+    SHARED_SEEDS.filter(|seed| seed % (PARTS * 2) == part * 2 + 1).collect()
 }
 
 fn given_seeds() -> Option<Vec<u64>> {
@@ -89,7 +96,42 @@ fn run_in_this_process(plan: Plan) {
 
 #[test]
 fn regions_keep_their_promises_whatever_the_seed() {
-    let outcomes = children::in_turn(&seeds(), |seed| {
+    assert_promises_kept(&seeds());
+}
+
+#[test]
+#[ignore = "ci"]
+fn regions_of_three_nodes_keep_their_promises() {
+    assert_promises_kept(&large_seeds());
+}
+
+/// Plays each fault in a pair of single nodes, with seeds that have shown it to break a promise.
+fn assert_pair_survives(cases: &[(&str, &str, u64)]) {
+    let positions: Vec<u64> = (0..cases.len() as u64).collect();
+    let outcomes = children::in_turn(&positions, |position| {
+        let (fault, mode, seed) = cases[position as usize];
+        let plan = json!({"nodes": [1, 1], "is_pair": true, "forwards": true, "heals_last": false, "mode": mode, "faults": [fault]});
+        let child = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan.to_string())]);
+        (!child.wrong.is_empty()).then(|| format!("{PLAN_VARIABLE}='{plan}' {}", child.told()))
+    });
+    let failed: Vec<String> = outcomes.into_iter().flatten().collect();
+    assert!(failed.is_empty(), "{}", failed[0]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_write_in_flight_is_answered_at_a_block_and_at_a_shutdown() {
+    assert_pair_survives(&[("WritesBlocked", "Strict", 2), ("LeaderShutDown", "Strict", 3)]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_switchover_ends_soon_when_either_cluster_is_lost() {
+    assert_pair_survives(&[("FollowerLostInSwitchover", "Alone", 2), ("LeaderLostInSwitchover", "Strict", 2)]);
+}
+
+fn assert_promises_kept(seeds: &[u64]) {
+    let outcomes = children::in_turn(seeds, |seed| {
         let child = children::run_test(ONE_SEED, seed, &[]);
         if let Some(first) = child.wrong.first() {
             eprintln!("seed {seed}: {first}");

@@ -89,7 +89,9 @@ fn run_here(
             if !node.is_down() && !simulation.sim.is_host_running(node.name()) {
                 trace.note(simulation.sim.elapsed().as_micros(), &format!("{} ended", node.name()));
                 node.cut_power(&mut simulation.sim, &mut simulation.random);
-                node.start_again(&mut simulation.sim);
+                if !node.is_stopping() {
+                    node.start_again(&mut simulation.sim);
+                }
             }
         }
     }
@@ -147,6 +149,8 @@ impl Simulation {
         match act {
             Act::Kill(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.cut_power(&mut self.sim, &mut self.random)),
             Act::KillNode(region, node) => self.nodes[region as usize][node].cut_power(&mut self.sim, &mut self.random),
+            Act::ShutDown(region) => self.nodes[region as usize].iter_mut().for_each(SimNode::shut_down),
+            Act::ShutDownNode(region, node) => self.nodes[region as usize][node].shut_down(),
             Act::Wipe(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.wipe(&mut self.sim)),
             Act::KeepCopy(region) => drop(self.copies.insert(region, self.nodes[region as usize].iter().map(SimNode::copy).collect())),
             Act::PutBack(region) => {
@@ -170,6 +174,12 @@ impl Simulation {
                     .filter(|other| other.name() != isolated)
                     .for_each(|other| self.sim.hold(isolated, other.name()));
             }
+            Act::CutNode { region, node, from } => {
+                let cut_off = self.nodes[region as usize][node].name();
+                let others = self.nodes[from as usize].iter().filter(|other| other.name() != cut_off);
+                others.for_each(|other| self.sim.hold(cut_off, other.name()));
+            }
+            Act::Firewall { from, to } => self.links(from, to, |sim, from, to| bandwidth::block(sim.lookup(from), sim.lookup(to))),
             Act::Delay(one, other, time) => self.links(one, other, |sim, one, other| sim.set_link_latency(one, other, time)),
             Act::Throttle { region, delay, megabits_per_second } => self.throttle(region, delay, megabits_per_second),
             Act::SetDisk(region, node, condition) => self.nodes[region as usize][node].set_disk(condition),
