@@ -145,6 +145,7 @@ impl Server {
     /// Hands the primaries over, then flushes and closes the node. Requests of clients that are still in flight get little time.
     pub async fn stop(self) {
         self.rest_tasks.stop(CUT_LIMIT).await;
+        self.node.services().drain.finish_forwarded_writes(DRAIN_LIMIT).await;
         self.node.flush_archive().await;
         self.node.leave().await;
         let orderly = async {

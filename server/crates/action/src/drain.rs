@@ -27,12 +27,37 @@ struct Traffic {
     last_probe: Option<Instant>,
     /// When the next probe should have come at the latest, judging by the last two.
     probe_due: Option<Instant>,
+    /// The writes in flight that another cluster has forwarded.
+    forwarded_writes: usize,
+    /// Whether the node takes no more of those.
+    refuses_forwarded_writes: bool,
 }
 
 /// Counts a request as in flight until it is dropped.
 pub struct InFlight(Option<Arc<Drain>>);
 
+/// Counts a forwarded write as in flight until it is dropped.
+pub struct ForwardedWrite<'a>(&'a Drain);
+
 impl Drain {
+    /// Records the start of a write that another cluster has forwarded. Returns `None` if the node is about to stop.
+    pub fn begin_forwarded_write(&self) -> Option<ForwardedWrite<'_>> {
+        let mut traffic = self.0.lock();
+        if traffic.refuses_forwarded_writes {
+            return None;
+        }
+        traffic.forwarded_writes += 1;
+        Some(ForwardedWrite(self))
+    }
+
+    /// Takes no more forwarded writes, and waits for up to `limit` until those in flight are answered. They need the streams to the
+    /// standby, which end when the transport port closes.
+    #[tandem_common::boxed]
+    pub async fn finish_forwarded_writes(&self, limit: Duration) {
+        self.0.lock().refuses_forwarded_writes = true;
+        wait_until(LOOK_INTERVAL, limit, || self.0.lock().forwarded_writes == 0).await;
+    }
+
     /// Records the start of a request other than a probe.
     pub fn begin_request(self: &Arc<Self>) -> InFlight {
         let mut traffic = self.0.lock();
@@ -69,6 +94,12 @@ impl Drain {
         let expects_more =
             is_probed && (is_within(traffic.last_request, QUIET) || (awaits_probe && is_within(traffic.last_request, delay)));
         traffic.earlier_requests == 0 && !(expects_more && is_within(traffic.stopping_since, delay))
+    }
+}
+
+impl Drop for ForwardedWrite<'_> {
+    fn drop(&mut self) {
+        self.0.0.lock().forwarded_writes -= 1;
     }
 }
 

@@ -126,7 +126,7 @@ impl<'a> FollowerWait<'a> {
         let _waiting = self.followers.waiting();
         self.commit(seq_no);
         let look = |view: &View<'_>| -> Result<Step> {
-            self.services.cluster.check_still_holds_lead(&view.index.name)?;
+            self.services.cluster.check_may_finish_write(&view.index.name)?;
             let mut late = None;
             for awaited in self.awaited_followers(view) {
                 let confirmed = awaited.confirmed(view.links);

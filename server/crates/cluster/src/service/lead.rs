@@ -57,6 +57,15 @@ impl ClusterService {
         self.check(index, Self::serves).map(drop).map_err(|(_, error)| error)
     }
 
+    /// Like [`Self::check_still_holds_lead`], for a write that is applied and waits for its follower. It goes on waiting during a handover.
+    ///
+    /// # Errors
+    /// The block [`tandem_state::lead::LEAD_BLOCK`].
+    pub fn check_may_finish_write(&self, index: &str) -> Result<()> {
+        planted!(LeadCheckedBeforeWait, return Ok(()));
+        self.check(index, Self::finishes).map(drop).map_err(|(_, error)| error)
+    }
+
     /// Returns the epoch in which this cluster leads an index, according to the local cluster state.
     pub fn lead_epoch(&self, index: &str) -> Option<u64> {
         self.state().lead_over(index)?.open_epoch().ok()
@@ -91,7 +100,11 @@ impl ClusterService {
 
     fn acknowledges(&self, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
         let is_complete = state.indices.get(index).is_none_or(|index| state.is_follower_complete(index, seat.other()));
-        may_acknowledge(seat, self.held(seat), clock::lease_now(), is_complete)
+        or_handed_over(may_acknowledge(seat, self.held(seat), clock::lease_now(), is_complete), state, seat, index)
+    }
+
+    fn finishes(&self, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
+        or_handed_over(self.serves(state, seat, index), state, seat, index)
     }
 
     fn held(&self, seat: Seat<'_>) -> Option<Held> {
@@ -137,6 +150,16 @@ impl ClusterService {
 
 type Checked = std::result::Result<u64, Blocked>;
 type Check = fn(&ClusterService, &ClusterState, Seat<'_>, &str) -> Checked;
+
+/// Lets a write that was admitted before a handover finish, if its answer waits for the successor's confirmation. Whichever cluster leads
+/// next then has the write, and an error would make its client repeat it.
+fn or_handed_over(checked: Checked, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
+    let waits_for_successor = || state.indices.get(index).is_some_and(|index| state.is_follower_complete(index, seat.other()));
+    match checked {
+        Err(Blocked::Yielding) if waits_for_successor() => Ok(seat.record().epoch),
+        other => other,
+    }
+}
 
 /// Delivery of leads from the voters to the nodes.
 impl ClusterService {

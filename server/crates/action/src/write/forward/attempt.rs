@@ -47,7 +47,6 @@ pub(super) async fn make(
     };
     // After the switch of an online reindex, only the leader's answer tells whether the write came before it.
     let is_switched = |state: &ClusterState| state.is_altered(&bulk.index.uuid) && state.replications.contains_key(&bulk.index.name);
-    // A call to a lost leader may hang, so it is aborted as soon as the index is promoted.
     let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination || is_switched(state);
     let changed = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
     let ready = match request_of(services, context, at_arrival, target, &bulk, wait_for, path) {
@@ -62,8 +61,12 @@ pub(super) async fn make(
         Ok(ready) => ready,
         Err(error) => return Attempt::failed(&bulk, &error, false),
     };
+
+    // A call to a lost leader may hang, so it is aborted as soon as the index is promoted. No other change ends it: after a block or a
+    // pause, only the leader's answer tells whether the write was applied.
+    let has_same_leader = |state: &ClusterState| target.is_followed(state, &bulk.index) || is_switched(state);
     let abandoned = || unanswered(&target.alias, &changed());
-    let sending = services.cluster.while_holds(send(context, &remote, &bulk, request), is_same, abandoned);
+    let sending = services.cluster.while_holds(send(context, &remote, &bulk, request), has_same_leader, abandoned);
     let given_up = |why| Error::UnavailableShards {
         reason: format!("the write was forwarded to [{}] and may have been applied, but {why}", target.alias),
     };

@@ -66,6 +66,13 @@ pub(in crate::write) fn refuse_blocked(state: &ClusterState, index: &IndexMetada
 }
 
 impl Target {
+    /// Whether `index` still follows this leader.
+    pub(super) fn is_followed(&self, state: &ClusterState, index: &IndexMetadata) -> bool {
+        let entry =
+            state.index_by_uuid(&index.uuid).and_then(|index| state.replications.get(&index.name).filter(|entry| entry.follows(index)));
+        entry.is_some_and(|entry| entry.leader_alias == self.alias && entry.leader_uuid == self.uuid)
+    }
+
     fn of(state: &ClusterState, index: &IndexMetadata, shard: u32) -> Option<Self> {
         let entry = state.replications.get(&index.name).filter(|entry| entry.follows(index))?;
         let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes)?;

@@ -29,6 +29,9 @@ const ANSWER_MARGIN: Duration = Duration::from_millis(500);
 #[tandem_common::boxed]
 pub async fn answer(services: &Services, context: &Context, request: message::ForwardRequest) -> Result<message::ForwardResponse> {
     require_forwarder(services, context)?;
+    // This error makes the caller turn to another node.
+    let stopping = || Error::unreachable(format!("node [{}] is stopping", services.cluster.local_node().name));
+    let _in_flight = services.drain.begin_forwarded_write().ok_or_else(stopping)?;
     if !request.user.is_empty() {
         let user =
             serde_json::from_slice(&request.user).map_err(|_| Error::illegal_argument("the user of a forwarded write cannot be read"))?;
