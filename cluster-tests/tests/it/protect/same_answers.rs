@@ -1,6 +1,6 @@
 //! An application reads the same at both addresses of a pair.
 
-use super::Clusters;
+use super::{Clusters, LIMIT};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -43,4 +43,11 @@ fn what_is_copied_from_the_standby_makes_the_index_of_the_leader() {
     west.must(200, "DELETE", "/docs", None);
     west.must(200, "PUT", "/docs", Some(&body));
     assert_eq!(copied(east), before);
+
+    // The new leader keeps its overrides, and its standby shows them without taking them.
+    eventually(LIMIT, "the overrides apply again", || own()["refresh_interval"] == "30s");
+    west.must(200, "POST", &format!("{group}/_switchover?wait_for_completion=true&timeout=60s"), None);
+    assert_eq!(copied(west)["settings"]["index"]["refresh_interval"], "30s");
+    assert_eq!(copied(east), copied(west));
+    assert_eq!(east.must(200, "GET", "/docs/_settings?local=true", None)["docs"]["settings"]["index"]["refresh_interval"], "2s");
 }

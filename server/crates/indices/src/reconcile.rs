@@ -722,6 +722,7 @@ mod tests {
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         };
         let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));

@@ -46,6 +46,9 @@ pub struct IndexMetadata {
     /// The values that other clusters get for the settings that a group has [overridden](crate::overrides) here. Null stands for none.
     #[serde(default, skip_serializing_if = "Settings::is_empty")]
     pub shared_settings: Settings,
+    /// Only in what a leader sends to a group: its own values of those settings, which its standby shows and never applies.
+    #[serde(default, skip_serializing_if = "Settings::is_empty")]
+    pub overridden_values: Settings,
     /// Whether the patterns of groups and rules match the index although it is hidden, because it was replicated before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_replicated: bool,

@@ -27,6 +27,16 @@ impl IndexMetadata {
         Cow::Owned(shared)
     }
 
+    /// Returns the index as the follower of a group gets it: [without overrides](Self::without_overrides), which it is only told of.
+    pub fn for_group(&self) -> Cow<'_, Self> {
+        let mut shared = self.without_overrides();
+        if let Cow::Owned(shared) = &mut shared {
+            let own_value = |key: &str| self.settings.get(key).cloned().unwrap_or(SettingValue::Null);
+            shared.overridden_values = self.shared_settings.iter().map(|(key, _)| (key.to_owned(), own_value(key))).collect();
+        }
+        shared
+    }
+
     /// Returns a follower as its leader is, as far as the follower knows: without its overrides, its own filters and blocks, and the mark of
     /// a follower, and with the write aliases of the leader. An index that is created from these settings is like the leader's.
     pub fn like_its_leader(&self, entry: &ReplicationEntry) -> Self {

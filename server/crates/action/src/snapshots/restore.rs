@@ -261,6 +261,7 @@ impl<'a> Plan<'a> {
             rollover_info: record.rollover_info,
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         })
     }

@@ -185,6 +185,7 @@ impl Selection<'_> {
             rollover_info: archived.rollover_info.clone(),
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         };
         Ok(Ok(Restored { index, archived: Arc::clone(archived), asked, mark, managed: then.managed.get(uuid).cloned() }))

@@ -58,6 +58,7 @@ fn state() -> ClusterState {
         rollover_info: BTreeMap::new(),
         own_filters: Vec::new(),
         shared_settings: Default::default(),
+        overridden_values: Default::default(),
         stays_replicated: false,
     };
     ClusterState { indices: [("a".to_owned(), Arc::new(index))].into_iter().collect(), ..ClusterState::default() }

@@ -91,6 +91,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         rollover_info: BTreeMap::new(),
         own_filters: Vec::new(),
         shared_settings: Default::default(),
+        overridden_values: Default::default(),
         stays_replicated: false,
     };
     let cluster_uuid = state["cluster_uuid"].as_str().unwrap_or_default().to_owned();

@@ -101,6 +101,7 @@ pub(super) mod tests {
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         }
     }

@@ -116,6 +116,7 @@ mod tests {
             rollover_info: Default::default(),
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         }
     }

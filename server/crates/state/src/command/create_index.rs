@@ -69,6 +69,7 @@ impl CreateIndex {
             shards: self.histories.iter().map(shard).collect(),
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         };
         replicas::expand(&mut index, &replicas::DataNodes::of(state));

@@ -40,7 +40,8 @@ pub struct TakenMetadata {
     /// The aliases of the leader index, while a replacement gives the member others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
-    /// The leader's settings about the placement of its shards that the member does not take. They are only shown, and never applied.
+    /// The leader's settings that the member does not take: those about the placement of its shards, and its own overrides. They are only
+    /// shown, and never applied.
     #[serde(default, skip_serializing_if = "tandem_common::Settings::is_empty")]
     pub(crate) leader_placement: tandem_common::Settings,
 }

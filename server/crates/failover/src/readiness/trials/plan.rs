@@ -216,6 +216,7 @@ mod tests {
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
             shared_settings: Default::default(),
+            overridden_values: Default::default(),
             stays_replicated: false,
         });
         let state_with = |version, copy: ShardRouting| {

@@ -54,6 +54,7 @@ fn state(cluster: &[(&str, &str)], index: &[(&str, &str)]) -> ClusterState {
         shards: vec![ShardMetadata { primary_term: PrimaryTerm(1), in_sync, history: HistoryId("h".into()) }],
         own_filters: Vec::new(),
         shared_settings: Default::default(),
+        overridden_values: Default::default(),
         stays_replicated: false,
     };
     let started = |name: &str, primary: bool| {
