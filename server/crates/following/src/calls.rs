@@ -97,6 +97,8 @@ pub(crate) struct SharedHistory<'a> {
 pub(crate) struct LeaderPosition {
     /// The last operation that it may have acknowledged. Under `async` durability this may be above its global checkpoint.
     pub(crate) checkpoint: i64,
+    /// Its global checkpoint, up to which it sends operations.
+    pub(crate) committed: i64,
     pub(crate) bytes_behind: u64,
 }
 
@@ -118,7 +120,8 @@ pub(crate) async fn leader_position(
         ..wire::ReadOperationsRequest::default()
     };
     let response = clock::timeout(POSITION_LIMIT, remote.read_operations(request, POSITION_LIMIT)).await?.ok()?;
-    Some(LeaderPosition { checkpoint: response.acknowledged.unwrap_or(response.global_checkpoint), bytes_behind: response.bytes_behind })
+    let committed = response.global_checkpoint;
+    Some(LeaderPosition { checkpoint: response.acknowledged.unwrap_or(committed), committed, bytes_behind: response.bytes_behind })
 }
 
 /// Returns a reference to the leader shard of follower shard `number`.

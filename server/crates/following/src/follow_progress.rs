@@ -55,6 +55,11 @@ impl Progress {
         let since = [self.behind_since, self.silent_since].into_iter().flatten().min();
         since.map_or(0.0, |since| clock::now().saturating_duration_since(since).as_secs_f64())
     }
+
+    /// Returns the time since the last response. No write that the stream has not heard of is older.
+    pub(crate) fn seconds_since_answer(&self) -> f64 {
+        self.answered.map_or(0.0, |answered| clock::now().saturating_duration_since(answered).as_secs_f64())
+    }
 }
 
 impl FollowProgress {

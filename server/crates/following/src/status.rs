@@ -5,14 +5,18 @@ pub use super::reports::{
     BootstrapDetails, FollowerState, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails,
 };
 use super::{CcrServices, resync, roles};
+use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::clock;
-use tandem_common::{Context, Result, log};
+use tandem_common::{Context, Result, log, wait_until};
 use tandem_state::allocation::unplaced;
 use tandem_state::{ClusterState, CopyState, IndexMetadata};
 
 /// The number of indices whose status is collected concurrently.
 const INDICES_AT_ONCE: usize = 256;
+/// A stream that has not heard of an operation this long after its leader has named it may have been stuck since its last response.
+const STREAM_DELAY_MAX: Duration = Duration::from_millis(500);
+const STREAM_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Returns the replication status of an index.
 ///
@@ -179,8 +183,17 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
         let at = shard.confirmed_checkpoint();
         let shared = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
         let response = leader_position(services, state, entry, number, shared).await;
-        let stats = shard.stats();
         let progress = services.follow_progress(&key).unwrap_or_default();
+        // A stream that works tells of the same operations at about the same time.
+        let has_heard_of = |checkpoint: i64| progress.get().leader_checkpoint.is_some_and(|heard| heard.0 >= checkpoint);
+        let is_stream_current = match &response {
+            Some(response) if response.committed > at.0 => {
+                wait_until(STREAM_POLL_INTERVAL, STREAM_DELAY_MAX, || has_heard_of(response.committed)).await
+            }
+            _ => true,
+        };
+
+        let stats = shard.stats();
         let known = progress.get();
         let follower_checkpoint = stats.confirmed();
         let last_heard = known.leader_checkpoint.map_or(-1, |checkpoint| checkpoint.0);
@@ -190,7 +203,8 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
         let lag = match operations {
             0 if response.is_some() => Lag::default(),
             0 => Lag { seconds: known.seconds_behind(), ..Lag::default() },
-            _ => Lag { operations, bytes, seconds: known.seconds_behind() },
+            _ if is_stream_current => Lag { operations, bytes, seconds: known.seconds_behind() },
+            _ => Lag { operations, bytes, seconds: known.seconds_behind().max(known.seconds_since_answer()) },
         };
         let (failure, failed_millis) = progress.failure().unzip();
         let leader = LeaderContact { is_reachable: response.is_some(), answered_millis: known.answered_millis, failure, failed_millis };
