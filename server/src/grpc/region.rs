@@ -23,12 +23,12 @@ type RpcResult<T> = Result<Response<T>, Status>;
 impl Region for RegionHandlers {
     async fn take_moment(&self, request: Request<wire::TakeMomentRequest>) -> RpcResult<wire::TakeMomentResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(groups::answer_take_moment(&self.services, &context, request.into_inner()).await)
+        answer(self.services.cluster.as_gateway(groups::answer_take_moment(&self.services, &context, request.into_inner())).await)
     }
 
     async fn watch_group(&self, request: Request<wire::WatchGroupRequest>) -> RpcResult<wire::WatchGroupResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(groups::answer_watch_group(&self.services, &context, request.into_inner()).await)
+        answer(self.services.cluster.as_gateway(groups::answer_watch_group(&self.services, &context, request.into_inner())).await)
     }
 
     async fn renew(&self, request: Request<wire::RenewRequest>) -> RpcResult<wire::RenewResponse> {
@@ -43,7 +43,7 @@ impl Region for RegionHandlers {
 
     async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
         let context = context_of(&request, Action::BULK)?;
-        answer(forward::answer(&self.services, &context, request.into_inner()).await)
+        answer(self.services.cluster.as_gateway(forward::answer(&self.services, &context, request.into_inner())).await)
     }
 
     async fn operate(&self, request: Request<wire::OperateRequest>) -> RpcResult<wire::OperateResponse> {

@@ -12,6 +12,7 @@ mod operator;
 mod reconnects;
 mod remedies;
 mod removal;
+mod replaced_leader;
 mod resync;
 mod retention;
 mod revocation;

@@ -230,6 +230,11 @@ impl ClusterService {
         self.manager_known() || self.lease.is_fresh()
     }
 
+    /// Returns for how long this node may have been removed from its cluster without knowing it, so that its copies may lack writes.
+    pub fn out_of_touch_for(&self) -> Option<Duration> {
+        self.lease.overdue_for(self.lateness.probe_allowance())
+    }
+
     /// Returns the cluster manager, if one is known.
     pub fn manager(&self) -> Option<DiscoveryNode> {
         let leader = self.raft.leader()?;

@@ -152,3 +152,7 @@ pub const SIGN_IN_KEYS: u32 = 13;
 pub const ALTER_QUEUES: u32 = 13;
 /// A group knows the other cluster of its leader's pair, and takes its members along to another connection.
 pub const THIRD_REGIONS: u32 = 13;
+/// The option `refuse_writes_if_replaced`, and what a leader stores about the promotion of its standby.
+pub const REPLACED_LEADERS: u32 = 13;
+/// A node that has lost its cluster asks the witness whether the other nodes renew the leader lease.
+pub const OWN_LEASE_WATCH: u32 = 13;

@@ -241,6 +241,10 @@ bugs! {
     SplitAliasUnnoticed,
     /// The assessment takes a follower's cached sync state for proof, also while the leader is silent.
     CachedSyncStateTrusted,
+    /// A leader without a witness takes as many promotions as its own for a replacement.
+    TieStopsLeader,
+    /// Such a leader believes a promoted copy of its standby, while the standby still follows.
+    CloneStopsLeader,
 }
 
 /// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is planted by folder also takes the path that

@@ -34,6 +34,7 @@ pub mod protect;
 pub mod readiness;
 pub mod rehearsal;
 pub mod relay;
+mod replaced_leader;
 pub mod requests;
 mod revocation;
 pub mod shutdown;

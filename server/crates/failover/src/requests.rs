@@ -1,6 +1,6 @@
 //! The requests about failover that a node handles.
 
-use crate::{activity, groups, lead, lost_writes, node_condition, readiness, rehearsal, synchronous};
+use crate::{activity, groups, lead, lost_writes, node_condition, readiness, rehearsal, replaced_leader, synchronous};
 use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
@@ -11,6 +11,7 @@ pub const ALL: &[&[Handler<CcrServices>]] = &[
     lead::requests::HANDLERS,
     readiness::trials::HANDLERS,
     rehearsal::requests::HANDLERS,
+    replaced_leader::HANDLERS,
     node_condition::HANDLERS,
     lost_writes::HANDLERS,
     synchronous::requests::HANDLERS,

@@ -23,6 +23,7 @@ pub fn start(services: &CcrServices) {
     readiness::start_keeping(services);
     crate::pair_status::start(services);
     two_leaders::start(services);
+    crate::replaced_leader::start(services);
     rehearsal::start(services);
     groups::start(services);
     synchronous::start(services);

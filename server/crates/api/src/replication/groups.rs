@@ -62,6 +62,7 @@ pub struct GroupDefinitionJson {
     pub forward_writes: bool,
     pub forward_requests: Option<bool>,
     pub refuse_stale_reads: Option<bool>,
+    pub refuse_writes_if_replaced: Option<bool>,
     pub alone_after: Option<String>,
     pub standby: Option<bool>,
     pub failover: Option<FailoverJson>,

@@ -22,6 +22,8 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(30);
 /// The time from one renewal to the next if the cluster manager changes in between.
 const FRESH_FOR: Duration = Duration::from_secs(4);
+/// A node whose last renewal is older may have been removed. Fault detection with its default settings takes no less.
+const IN_TOUCH_FOR: Duration = Duration::from_millis(1_500);
 /// How long one renewal may take.
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
 /// The timeout for probing a node that requests a lease but is not a member.
@@ -48,6 +50,12 @@ impl Lease {
     /// Whether the lease was renewed within the time that an election takes.
     pub(crate) fn is_fresh(&self) -> bool {
         self.until.borrow().is_some_and(|until| clock::now() + NODE_LEASE < until + FRESH_FOR)
+    }
+
+    /// Returns for how long a renewal is overdue. `allowance` is by how much fault detection is slower than usual.
+    pub(crate) fn overdue_for(&self, allowance: Duration) -> Option<Duration> {
+        let Some(until) = *self.until.borrow() else { return Some(Duration::ZERO) };
+        (clock::now() + NODE_LEASE).checked_duration_since(until + IN_TOUCH_FOR + allowance)
     }
 
     /// Waits up to `limit` for a valid lease. Returns whether there is one.

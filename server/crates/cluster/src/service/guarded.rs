@@ -8,7 +8,8 @@ use tandem_state::standby::SAVED_OBJECTS_INDEX;
 
 /// Returns the indices or data streams that a command changes or creates and that need a lead.
 pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
-    if state.leads.groups.is_empty() && state.unsafe_bootstrap.is_none() {
+    let may_be_replaced = state.groups.values().any(|group| group.replacement_refusal().is_some());
+    if state.leads.groups.is_empty() && state.unsafe_bootstrap.is_none() && !may_be_replaced {
         return Vec::new();
     }
     let (mut names, is_tidying) = changed_by(state, command);
@@ -17,6 +18,7 @@ pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
     // Once the other cluster leads, an operator must be able to open or delete an index that could not follow it.
     names.retain(|name| {
         (!is_tidying && state.check_validated(name).is_err())
+            || state.check_not_replaced(name).is_err_and(|(blocked, _)| !is_tidying || blocked.is_brief())
             || state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open)
     });
     names

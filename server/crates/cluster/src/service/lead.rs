@@ -114,6 +114,7 @@ impl ClusterService {
     fn check(&self, index: &str, check: Check) -> std::result::Result<Option<u64>, (Blocked, Error)> {
         let state = self.state();
         state.check_validated(index).map_err(|error| (Blocked::Expired, error))?;
+        state.check_not_replaced(index)?;
         if state.leads.groups.is_empty() {
             return Ok(None);
         }

@@ -82,7 +82,12 @@ impl RemoteCluster {
         let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
         let left = deadline.saturating_duration_since(clock::now());
         let link = choose_link(&calls).with_requests_for(self.told_level());
-        let outcome = unary(link, calls.address(), &calls.identity, left, message, rpc).await;
+        // A long poll or a forwarded write would otherwise stay with a silent node until the connection's keepalive fails.
+        let outcome = tokio::select! {
+            biased;
+            outcome = unary(link, calls.address(), &calls.identity, left, message, rpc) => outcome,
+            error = self.until_silent(&calls) => Err(error),
+        };
         // Over a long distance, the handshakes leave the first call too little time. The next one must not begin them again.
         if calls.connection > connections_before && matches!(outcome, Err(Error::Timeout { .. })) {
             return outcome;

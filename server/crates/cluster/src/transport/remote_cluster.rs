@@ -11,8 +11,8 @@ use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::net::ByteCounts;
@@ -69,6 +69,8 @@ pub struct RemoteCluster {
     connection: tokio::sync::Mutex<Connection>,
     contact: Mutex<Contact>,
     nodes: Mutex<Nodes>,
+    /// The connections to nodes that have lost their cluster, while calls are open on them.
+    left: Mutex<Vec<Weak<Lanes>>>,
     /// The feature level in the last response to `DescribeCluster`.
     told_level: AtomicU32,
     counts: Arc<ByteCounts>,
@@ -239,6 +241,7 @@ impl RemoteCluster {
             connection: tokio::sync::Mutex::default(),
             contact: Mutex::default(),
             nodes: Mutex::default(),
+            left: Mutex::default(),
             told_level: AtomicU32::new(0),
             counts: Arc::default(),
         }
@@ -471,6 +474,26 @@ impl RemoteCluster {
         outcome
     }
 
+    /// Makes the next calls go to another node, because the present one has lost its cluster. Open calls go on, since that node may be
+    /// the best that is left.
+    #[tandem_common::boxed]
+    pub async fn turn_to_another_node(&self) {
+        let has_others = self.settings.mode != RemoteMode::Sniff || self.nodes.lock().after(&self.settings.addresses).len() > 1;
+        let calls = self.connection.lock().await.calls.clone();
+        let Some(calls) = calls.filter(|_| has_others) else { return };
+        self.forget(&calls, &Error::unreachable(format!("[{}] has no cluster manager", calls.address()))).await;
+
+        let mut left = self.left.lock();
+        left.retain(|lanes| lanes.strong_count() > 0);
+        left.extend(calls.lanes.as_ref().map(Arc::downgrade));
+    }
+
+    /// Ends the calls that are still open at the nodes which this one has turned from, now that a sound node has answered.
+    pub fn abandon_left_nodes(&self) {
+        let left = std::mem::take(&mut *self.left.lock());
+        left.iter().filter_map(Weak::upgrade).for_each(|lanes| lanes.silence.abandon());
+    }
+
     /// Returns an error once the node behind `calls` has fallen silent while another node of its cluster answers. The caller has a call
     /// open there, and passes the error to [`Self::noted`].
     #[tandem_common::boxed]
@@ -483,7 +506,7 @@ impl RemoteCluster {
             self.open_any(&others, 0, &self.counts).await.is_ok()
         };
         lanes.silence.until_given_up(another_answers).await;
-        Error::unreachable(format!("[{}] is silent, while another node of its cluster answers", calls.address()))
+        Error::unreachable(format!("[{}] is silent or cut off, while another node of its cluster answers", calls.address()))
     }
 
     async fn connected(&self) -> Result<HistoryCalls> {
@@ -553,7 +576,10 @@ impl RemoteCluster {
     async fn forget(&self, failed: &HistoryCalls, error: &Error) {
         let mut connection = self.connection.lock().await;
         if connection.calls.take_if(|open| open.connection == failed.connection).is_some() {
-            connection.next += 1;
+            // Another address than the first may have answered, and the next connection must not begin with that.
+            let addresses = self.nodes.lock().after(&self.settings.addresses);
+            connection.next = addresses.iter().position(|address| address == failed.address()).unwrap_or(connection.next) + 1;
+
             let mut contact = self.contact.lock();
             contact.is_connected = false;
             contact.failure = Some((error.clone(), clock::wall_millis()));

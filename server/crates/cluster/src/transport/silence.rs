@@ -5,6 +5,7 @@
 
 use super::channels::KEEP_ALIVE_INTERVAL;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::net::ByteCounts;
@@ -19,6 +20,8 @@ pub(super) struct SilenceWatch {
     limit: Duration,
     /// Every stream of a shard waits for the verdict, and only the one that holds this lock does the work.
     seen: tokio::sync::Mutex<Seen>,
+    /// Whether the node was given up for another reason.
+    is_abandoned: AtomicBool,
 }
 
 struct Seen {
@@ -31,13 +34,18 @@ struct Seen {
 impl SilenceWatch {
     pub(super) fn new(counts: Arc<ByteCounts>, round_trip: Duration) -> Self {
         let seen = Seen { bytes: counts.received(), since: clock::now(), is_given_up: false };
-        Self { counts, limit: KEEP_ALIVE_INTERVAL + REPLY_MARGIN + 2 * round_trip, seen: seen.into() }
+        Self { counts, limit: KEEP_ALIVE_INTERVAL + REPLY_MARGIN + 2 * round_trip, seen: seen.into(), is_abandoned: false.into() }
+    }
+
+    /// Gives the node up although it answers.
+    pub(super) fn abandon(&self) {
+        self.is_abandoned.store(true, Ordering::Relaxed);
     }
 
     /// Returns once the node was silent for too long, and still is after `another_answers` has succeeded.
     pub(super) async fn until_given_up<F: Future<Output = bool>>(&self, another_answers: impl Fn() -> F) {
         let mut seen = self.seen.lock().await;
-        while !seen.is_given_up {
+        while !seen.is_given_up && !self.is_abandoned.load(Ordering::Relaxed) {
             clock::sleep(CHECK_INTERVAL).await;
             let bytes = self.counts.received();
             if bytes != seen.bytes {

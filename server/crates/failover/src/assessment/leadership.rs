@@ -10,7 +10,7 @@ use tandem_state::lead::{Blocked, Seat};
 pub(crate) enum Leadership {
     Leading,
     Following,
-    /// It has won the election, and has no lease yet.
+    /// It has won the election, and has no lease yet. Or it has just started, and has yet to ask its standby.
     TakingOver,
     /// It has stopped its writes for a switchover.
     HandingOver,
@@ -55,6 +55,8 @@ pub(crate) fn refusal(state: &ClusterState, group: &Group, lease: NodeLease) -> 
     let peer = &group.peer.name;
     if let Some(reason) = state.unvalidated_reason(group) {
         Some((Leadership::NoQuorum, reason))
+    } else if let Some((_, reason)) = group.replacement_refusal() {
+        Some((if group.is_replaced() { Leadership::Deposed } else { Leadership::TakingOver }, reason))
     } else if let Some(seat) = state.seat(name).filter(|seat| state.enforces_lead(*seat))
         && let Err(blocked) = lease.leader_lease
     {

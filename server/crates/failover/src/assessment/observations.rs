@@ -103,7 +103,7 @@ pub(crate) struct NodeLease {
     pub(crate) has_cluster_manager: bool,
     /// For a group with failover: the time that is left of the leader lease, or why this node does not hold it.
     pub(crate) leader_lease: std::result::Result<Duration, Blocked>,
-    /// Whether the witness confirms that the other cluster, which this node cannot reach, holds the leader lease.
+    /// Whether a voter confirms that the other cluster, which this node cannot reach, holds the leader lease.
     pub(crate) is_cut_off_from_holder: bool,
 }
 

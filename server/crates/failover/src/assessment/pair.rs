@@ -14,7 +14,7 @@ use tandem_api::protection::{
 };
 use tandem_common::units::iso_time;
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, Peer};
+use tandem_state::groups::{Group, Peer, PromotedStandby};
 
 /// How many changes of the leader a status lists.
 const EVENTS_MAX: usize = 10;
@@ -39,8 +39,9 @@ const TRANSIENT_KINDS: [&str; 14] = [
     "no_evidence",
 ];
 /// The kinds whose messages name no index, user, file or setting, so that anybody who may ask for the status may read them.
-const PUBLIC_KINDS: [&str; 19] = [
+const PUBLIC_KINDS: [&str; 20] = [
     "revoked",
+    "standby_cloned",
     "upgrade_pending",
     "users_unchecked",
     "no_standby",
@@ -233,7 +234,16 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
             own.report = Some(&reports.own);
             leads_here = reports.own.role >= SiteRole::StoppedLeader;
             peer.is_reachable = Some(!matches!(reports.peer, PeerAnswer::Unreachable(_)));
+            let has_clone = group.promoted_standby() == Some(PromotedStandby::Clone);
+            if has_clone {
+                let message = format!("a promoted clone of {other} answers at its address, while {other} itself still follows {here}");
+                let advice = format!("Stop the clone, or start it with --new-identity. Make sure that the address leads to {other}.");
+                list.add(Unknown, "standby_cloned", &message, &advice);
+            }
+
             match &reports.peer {
+                // What the clone says is not about this pair.
+                PeerAnswer::Report(report) if has_clone && report.role != SiteRole::Standby => {}
                 PeerAnswer::Report(report) => {
                     peer.report = Some(report);
                     leads_here = (reports.own.role, reports.own.promotions, &own.identity.uuid)
@@ -246,9 +256,11 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                         "Check that {other} runs, and the network to its transport port. If it is lost, replace it with `tandem protect`."
                     );
                     if leads_here && group.promotions > 0 && !state.has_automatic_failover(group) {
-                        advice.push_str(
-                            " If it was lost as the leader, it still acts as one when it returns: keep clients away until it has rejoined.",
-                        );
+                        advice.push_str(if group.options.refuse_writes_if_replaced {
+                            " If it was lost as the leader, it acts as one until it reaches this cluster: keep clients away until it has rejoined."
+                        } else {
+                            " If it was lost as the leader, it still acts as one when it returns: keep clients away until it has rejoined."
+                        });
                     }
                     list.add(
                         Critical,
@@ -306,7 +318,7 @@ fn add_split_brain(list: &mut ProblemList<'_>, state: &ClusterState, group: &Gro
     let known = state.promotions.splits_with(&group.peer).map(|(_, split)| split);
     let known: Vec<_> = known.filter(|split| split.two_leaders_since().is_some() && !split.has_ended(state)).collect();
     // The last comparison of the two clusters stands until the other one reports again.
-    let is_alone = leader.role() == Some(SiteRole::Leader) && standby.report.is_none();
+    let is_alone = leader.role() == Some(SiteRole::Leader) && standby.report.is_none() && group.promoted_standby().is_none();
     let last_known = known.iter().find(|split| is_alone && split.group() == Some(&group.name));
     if both_lead || last_known.is_some() {
         if last_known.is_some_and(|split| !split.is_promoted_here) {

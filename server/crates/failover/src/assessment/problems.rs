@@ -12,13 +12,13 @@ use tandem_api::client::segment;
 use tandem_api::problem::Severity::{Critical, Unknown, Warning};
 use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
 use tandem_api::protection::ReplicaState;
-use tandem_api::text::{confirmed_request, quoted};
+use tandem_api::text::{confirmed_request, counted, quoted};
 use tandem_cluster::lead::Objection;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE};
 use tandem_common::wording;
 use tandem_state::ClusterState;
-use tandem_state::groups::Group;
+use tandem_state::groups::{Group, PromotedStandby, Unreplicated};
 use tandem_state::pause_cause::PauseCause;
 use tandem_state::synchronous::PartState;
 
@@ -128,6 +128,11 @@ impl Finder<'_> {
                 self.list.add(Unknown, "no_cluster_manager", &message, &format!("Bring a majority of the nodes of {here} back."));
             }
             Leadership::Leading | Leadership::Following => {}
+            Leadership::TakingOver if group.must_ask_standby() => {
+                let message = format!("{here} has just started, and holds writes until it has asked whether {peer} has taken over");
+                self.list.add(Critical, "leader_changing", &message, "This ends by itself within 5 s.");
+            }
+            Leadership::Deposed if group.is_replaced() => self.replaced(),
             Leadership::TakingOver | Leadership::HandingOver => {
                 let message = format!("writes to the group {name} are paused while its leader changes");
                 self.list.add(Critical, "leader_changing", &message, "This ends by itself, normally within seconds.");
@@ -153,6 +158,19 @@ impl Finder<'_> {
                 self.list.add(Critical, "lead_lost", &message, &advice).rejoin(name, here, peer);
             }
         }
+    }
+
+    fn replaced(&mut self) {
+        let Self { here, peer, group, .. } = *self;
+        let data = match group.promoted_standby() {
+            Some(PromotedStandby::Successor(Some(unreplicated))) => describe_unreplicated(unreplicated, here, peer),
+            _ => format!("it is not known yet whether {here} has writes that {peer} lacks"),
+        };
+        let message = format!("{peer} has replaced {here}, which refuses writes and does not follow yet; {data}");
+        let advice = format!(
+            "Let {here} rejoin as the standby. To let it take writes again instead, as a separate cluster, run `tandem dr remove` at {here}."
+        );
+        self.list.add(Critical, "lead_lost", &message, &advice).rejoin(&group.name, here, peer);
     }
 
     fn cluster_blocks(&mut self) {
@@ -210,7 +228,7 @@ impl Finder<'_> {
                      run `tandem dr remove` here too. Otherwise restore its trust and permissions."
                 )
             } else if self.seen.lease.is_cut_off_from_holder {
-                format!("The witness confirms that {peer} runs, so do not fail over. Check the network between the two.")
+                format!("{peer} still renews its leader lease, so do not fail over. Check the network between the two.")
             } else if self.reaches_no_voter() {
                 format!(
                     "The witness is unreachable too, so {here} may be the one that is cut off. Bring back either. Only if you are certain that \
@@ -407,6 +425,16 @@ impl Finder<'_> {
             let message = format!("{here} would not take over the group {} by itself: {}", group.name, failover.reason);
             self.list.add(Warning, "no_takeover", &message, "Until that is fixed, only a manual failover is possible.");
         }
+    }
+}
+
+fn describe_unreplicated(Unreplicated { operations, other_indices }: Unreplicated, former: &str, new: &str) -> String {
+    let indices = format!("{} that {new} lacks or that cannot be compared", counted(other_indices, "index"));
+    match (operations, other_indices) {
+        (0, 0) => format!("{new} has every write of {former}"),
+        (_, 0) => format!("{former} has {} that {new} lacks", counted(operations, "write")),
+        (0, _) => format!("{former} has {indices}"),
+        (_, _) => format!("{former} has {} that {new} lacks, and {indices}", counted(operations, "write")),
     }
 }
 

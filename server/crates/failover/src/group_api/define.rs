@@ -110,6 +110,9 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     if group.options.refuse_stale_reads && state.feature_level.min(leader.leader_level) < feature_level::PAIR_OPERATIONS {
         return Err(Error::illegal_argument("[refuse_stale_reads] cannot be used until all nodes of both clusters are upgraded"));
     }
+    if group.options.refuse_writes_if_replaced && state.feature_level.min(leader.leader_level) < feature_level::REPLACED_LEADERS {
+        return Err(Error::illegal_argument("[refuse_writes_if_replaced] cannot be used until all nodes of both clusters are upgraded"));
+    }
     if extent == Extent::Whole {
         group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
     }
@@ -210,6 +213,11 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
             "forward_requests needs [forward_writes] and [standby]: only a standby has the users and the cluster metadata of its leader",
         ));
     }
+    if options.refuse_writes_if_replaced && !options.forward_requests {
+        return Err(Error::invalid_request(
+            "refuse_writes_if_replaced needs [forward_requests]: only the clusters of a pair watch each other",
+        ));
+    }
     standby::check_options(&rule, &options)?;
     let name = rule.name.clone();
     // The leader learns from the group's options, not from its rule, that it has to wait.
@@ -219,8 +227,17 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
 
 /// Refuses the options that need the cooperation of a leader that takes no part in groups.
 fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
-    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, forward_requests, refuse_stale_reads, failover, standby } =
-        options;
+    let GroupOptions {
+        apply_delay,
+        synchronous,
+        alone_after,
+        forward_writes,
+        forward_requests,
+        refuse_stale_reads,
+        refuse_writes_if_replaced,
+        failover,
+        standby,
+    } = options;
     let options = [
         ("apply_delay", !apply_delay.is_zero()),
         ("synchronous", *synchronous),
@@ -228,6 +245,7 @@ fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
         ("forward_writes", *forward_writes),
         ("forward_requests", *forward_requests),
         ("refuse_stale_reads", *refuse_stale_reads),
+        ("refuse_writes_if_replaced", *refuse_writes_if_replaced),
         ("failover", failover.is_some()),
         ("standby", *standby),
     ];

@@ -30,6 +30,10 @@ pub(super) enum Call {
     WatchPeer(String, Option<PeerView>),
     /// For a witness: the lease under the record with this id. The flag says whether the caller was in sync. Needs feature level 12.
     WatchLease(String, bool),
+    /// As `WatchPeer`, from a cluster that follows the group. Needs feature level 13.
+    WatchLeader(String, Option<PeerView>),
+    /// For a witness: how long ago it has renewed the caller's own lease under the record with this id. Needs feature level 13.
+    RenewalAge(String),
     /// The addresses and CAs of the caller, in exchange for those of the called cluster. Needs feature level 12.
     Announce(Announcement),
     /// For the leader of this group: open new connections, and list the failures. Needs feature level 12.

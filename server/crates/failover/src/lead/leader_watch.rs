@@ -1,10 +1,11 @@
-//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads, and the witness while that is silent.
+//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads, and the voters while that is silent. A
+//! node that has lost its own cluster also learns from them whether the rest of that leads.
 //!
-//! Both questions are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election rests on them.
+//! The questions are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election rests on them.
 
 use super::calls::{self, Call};
 use super::overload::{self, PeerLoad};
-use super::requests::{GetWitnessView, ask_manager};
+use super::requests::{GetRenewalAge, GetWitnessView, ask_manager};
 use super::{background, status};
 use crate::assessment::faults::{self, NodeConditions};
 use crate::peers;
@@ -41,6 +42,12 @@ pub(super) struct PeerView {
     has_fault: bool,
     is_leading: bool,
     is_caller_in_sync: bool,
+    /// Whether the node that answers is out of touch with its own cluster.
+    #[serde(default)]
+    lacks_manager: bool,
+    /// Whether it hears from a sound node of the caller's cluster that this leads.
+    #[serde(default)]
+    hears_caller_lead: bool,
 }
 
 /// What a witness says about a lease that it has granted to the caller's peer.
@@ -48,6 +55,14 @@ pub(super) struct PeerView {
 pub struct WitnessView {
     renewal_age: Duration,
     is_caller_in_sync: bool,
+}
+
+impl WitnessView {
+    /// Dates the view by when it was asked for.
+    fn as_lease(&self, record: &Record, asked: Instant) -> Option<WitnessedLease> {
+        let renewed = asked.checked_sub(self.renewal_age)?;
+        Some(WitnessedLease { renewed, overdue: renewed + WITNESS_HOLD * 2 + record.terms.silence(), is_in_sync: self.is_caller_in_sync })
+    }
 }
 
 /// To whom and when this node has last granted a lease, by the id of the record.
@@ -66,6 +81,10 @@ fn is_leading(services: &CcrServices, group: &str) -> bool {
     status::leader(services, &background(CALL_TIMEOUT), group, None).refusal.is_none()
 }
 
+fn is_out_of_touch(services: &CcrServices) -> bool {
+    services.cluster.out_of_touch_for().is_some()
+}
+
 /// Answers the other cluster of a group, once the answer differs from `known`.
 pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group: &str, known: Option<PeerView>) -> PeerView {
     let has_fault = || {
@@ -82,6 +101,8 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
         has_fault: has_fault(),
         is_leading: is_leading(services, group),
         is_caller_in_sync: services.cluster.state().is_group_complete(group, &caller.uuid),
+        lacks_manager: is_out_of_touch(services),
+        hears_caller_lead: services.leader_watch.evidence().hears_leader(clock::now()),
     };
     let mut states = services.cluster.watch();
     clock::timeout(PEER_HOLD, async { while Some(view()) == known && states.changed().await.is_ok() {} }).await;
@@ -107,6 +128,17 @@ pub(super) fn witness_view(services: &CcrServices, caller: &str, id: &str) -> Op
     Some(WitnessView { renewal_age: clock::now().saturating_duration_since(granted), is_caller_in_sync: record.heirs.contains(caller) })
 }
 
+/// On the cluster manager of a witness: returns how long ago it has renewed the caller's own lease.
+pub(super) fn renewal_age(services: &CcrServices, caller: &str, id: &str) -> Option<Duration> {
+    let (holder, granted) = services.memory::<Grants>().0.lock().get(id).cloned()?;
+    (holder == caller).then(|| clock::now().saturating_duration_since(granted))
+}
+
+/// Answers a node of the holder of the record `id` that has lost its cluster.
+pub(super) async fn answer_lost_node(services: &CcrServices, caller: Peer, id: String) -> Result<Option<Duration>> {
+    ask_manager(services, &background(GRACE), GetRenewalAge(caller.uuid, id)).await
+}
+
 /// Starts the task that watches the other cluster while this one is in a pair.
 pub(super) fn start(services: &CcrServices) {
     let services = services.clone();
@@ -123,7 +155,7 @@ pub(super) fn start(services: &CcrServices) {
 
 async fn watch(services: CcrServices) {
     *services.leader_watch.evidence() = LeaderEvidence::default();
-    tokio::join!(watch_peer(&services), watch_witness(&services));
+    tokio::join!(watch_peer(&services), watch_witness(&services), watch_own_voter(&services), watch_own_lease(&services));
 }
 
 #[tandem_common::boxed]
@@ -131,7 +163,7 @@ async fn watch_peer(services: &CcrServices) {
     let mut known = None;
     loop {
         let group = services.cluster.state().relaying_group().cloned();
-        match group.filter(|group| !is_leading(services, &group.name)) {
+        match group.filter(|group| !is_leading(services, &group.name) || is_out_of_touch(services)) {
             Some(group) => known = poll_peer(services, &group, known).await,
             None => {
                 known = None;
@@ -150,7 +182,7 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
     let record_silence = || {
         let noticed = clock::now();
         let lacks_witness = services.cluster.state().leads.record(&group.name).is_none();
-        let silence = Silence { began: noticed.min(asked + PEER_HOLD), noticed, lacks_witness, lease: None };
+        let silence = Silence { began: noticed.min(asked + PEER_HOLD), noticed, lacks_witness, lease: None, own_lease: None };
         services.leader_watch.evidence().silence.get_or_insert(silence);
     };
     let mut call = std::pin::pin!(ask_peer(services, group, known));
@@ -178,8 +210,12 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
     let tells = peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);
     let before = services.leader_watch.evidence().answer.and_then(|answer| answer.leading_since);
     let leading_since = (view.is_leading && tells).then(|| before.unwrap_or_else(clock::now));
-    let answer = PeerAnswer { asked, leading_since, is_leading: view.is_leading, is_in_sync: view.is_caller_in_sync };
-    *services.leader_watch.evidence() = LeaderEvidence { answer: Some(answer), silence: None };
+    let PeerView { is_leading, is_caller_in_sync: is_in_sync, .. } = view;
+    let answer = PeerAnswer { asked, leading_since, is_leading, has_manager: !view.lacks_manager, is_in_sync };
+
+    let mut evidence = services.leader_watch.evidence();
+    let others_served = evidence.others_served.max(view.hears_caller_lead.then_some(asked));
+    *evidence = LeaderEvidence { answer: Some(answer), silence: None, others_served };
     Some(view)
 }
 
@@ -194,7 +230,19 @@ async fn ask_peer(services: &CcrServices, group: &Group, known: Option<PeerView>
         clock::sleep(PEER_HOLD).await;
         return Ok(PeerView { is_leading: true, is_caller_in_sync: true, ..PeerView::default() });
     }
-    calls::exchange(&remote, &Call::WatchPeer(group.name.clone(), known), CALL_TIMEOUT).await
+
+    // A node that has lost its cluster may not know that this was promoted.
+    let follows = group.is_followed() && !is_out_of_touch(services) && remote.told_level() >= feature_level::REPLACED_LEADERS;
+    let call = if follows { Call::WatchLeader(group.name.clone(), known) } else { Call::WatchPeer(group.name.clone(), known) };
+    let view: PeerView = calls::exchange(&remote, &call, CALL_TIMEOUT).await?;
+
+    // The rest of its cluster may be sound. The second answer in a row shows that this is more than an election.
+    if !view.lacks_manager {
+        remote.abandon_left_nodes();
+    } else if known.is_some_and(|known| known.lacks_manager) {
+        remote.turn_to_another_node().await;
+    }
+    Ok(view)
 }
 
 #[tandem_common::boxed]
@@ -229,8 +277,55 @@ async fn ask_witness(services: &CcrServices, record: &Record, was_in_sync: bool)
     }
     let asked = clock::now();
     let view: Option<WitnessView> = calls::exchange(&remote, &Call::WatchLease(record.id.clone(), was_in_sync), CALL_TIMEOUT).await?;
-    Ok(view.and_then(|view| {
-        let renewed = asked.checked_sub(view.renewal_age)?;
-        Some(WitnessedLease { renewed, overdue: renewed + WITNESS_HOLD * 2 + record.terms.silence(), is_in_sync: view.is_caller_in_sync })
-    }))
+    Ok(view.and_then(|view| view.as_lease(record, asked)))
+}
+
+/// While the other cluster is silent, asks this cluster's own voter whether it still gets renewals.
+#[tandem_common::boxed]
+async fn watch_own_voter(services: &CcrServices) {
+    loop {
+        clock::sleep(clock::until_tick()).await;
+        let state = services.cluster.state();
+        let Some(record) = state.relaying_group().and_then(|group| state.leads.record(&group.name)) else { continue };
+        if services.leader_watch.evidence().silence.is_none() || state.feature_level < feature_level::PAIR_OPERATIONS {
+            continue;
+        }
+
+        let asked = clock::now();
+        let view = ask_manager(services, &background(GRACE), GetWitnessView(state.cluster_uuid.clone(), record.id.clone())).await;
+        if let Ok(view) = view
+            && let Some(silence) = &mut services.leader_watch.evidence().silence
+        {
+            silence.own_lease = view.and_then(|view| view.as_lease(record, asked));
+        }
+    }
+}
+
+/// While this node is out of touch with its cluster, asks the witness whether that renews the leader lease. Only a cluster manager with a
+/// quorum does.
+#[tandem_common::boxed]
+async fn watch_own_lease(services: &CcrServices) {
+    loop {
+        clock::sleep(clock::until_tick()).await;
+        let state = services.cluster.state();
+        let Some(record) = state.relaying_group().and_then(|group| state.leads.record(&group.name)) else { continue };
+        if !is_out_of_touch(services) || record.holder != state.cluster_uuid {
+            continue;
+        }
+
+        let asked = clock::now();
+        if let Ok(Some(age)) = ask_renewal_age(services, record).await
+            && age < record.terms.silence()
+        {
+            services.leader_watch.evidence().others_served = Some(asked);
+        }
+    }
+}
+
+async fn ask_renewal_age(services: &CcrServices, record: &Record) -> Result<Option<Duration>> {
+    let remote = peers::connection_to(services, &record.terms.witness, CALL_TIMEOUT).await?;
+    if remote.told_level() < feature_level::OWN_LEASE_WATCH {
+        return Ok(None);
+    }
+    calls::exchange(&remote, &Call::RenewalAge(record.id.clone()), CALL_TIMEOUT).await
 }

@@ -15,6 +15,7 @@ pub(crate) mod maintenance;
 mod overload;
 mod peer_condition;
 mod promote;
+pub(crate) mod reclaim;
 mod reconnect_check;
 mod rejoin_check;
 mod release;

@@ -42,6 +42,11 @@ impl PeerConditions {
         self.0.lock().get(&record.id).filter(|heard| clock::lease_now() < heard.at + age_max).map(|heard| (heard.fitness, heard.at))
     }
 
+    /// Returns how long ago the other cluster has last called.
+    pub(super) fn silence(&self, record: &Record) -> Option<Duration> {
+        Some(clock::lease_now().saturating_duration_since(self.0.lock().get(&record.id)?.at))
+    }
+
     /// Returns when the other cluster last renewed its lease here.
     pub(super) fn last_renewal(&self, record: &Record) -> Option<Instant> {
         self.0.lock().get(&record.id)?.last_renewal

@@ -66,13 +66,18 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
     commit(services, context, id, Change::Claim(true)).await?;
     let waiting = background(record.terms.binding() * 2 + ClusterService::STALE_NODE_LIMIT);
     let is_won = |state: &ClusterState| {
-        state.seat(name).filter(|seat| seat.is_holder() && seat.is_settled() && seat.record().phase != Phase::Released).map(drop)
+        let seat = state.seat(name)?;
+        // A leader that has won a later epoch may have given the switchover up, and taken writes since.
+        if request.takes_up_claim && !seat.is_holder() && seat.record().epoch > record.epoch {
+            return Some(false);
+        }
+        (seat.is_holder() && seat.is_settled() && seat.record().phase != Phase::Released).then_some(true)
     };
     let ask_to_yield = async {
         if let Err(error) = ask_to_yield(services, &waiting, record, seat.me).await {
             log::info!(group = name, %error, "the leader has not released its lease, so the lease has to expire");
         }
-        std::future::pending::<Option<()>>().await
+        std::future::pending::<Option<bool>>().await
     };
     let won = tokio::select! {
         won = services.cluster.wait_for(&waiting, is_won) => won,
@@ -83,7 +88,7 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
         "replication group [{name}] was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
          does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]"
     );
-    won.map(|()| Some(claim)).ok_or_else(|| Error::named("no_quorum_exception", 503, reason))
+    if won == Some(true) { Ok(Some(claim)) } else { Err(Error::named("no_quorum_exception", 503, reason)) }
 }
 
 async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record, me: &str) -> Result<()> {

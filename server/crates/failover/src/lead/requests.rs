@@ -5,6 +5,7 @@ use super::announcements::{self, Announcement};
 use super::ca_rotation::{self, RotationRequest};
 use super::leader_watch::{self, WitnessView};
 use super::{Reports, voting};
+use std::time::Duration;
 use tandem_action::ask::{self, ask};
 use tandem_cluster::lead::{Reply, Request};
 use tandem_common::{Context, Error, Result};
@@ -20,6 +21,10 @@ tandem_action::requests! {
     /// What this witness tells the cluster with this UUID about the lease of a record. Needs feature level 12.
     GetWitnessView(caller: String, id: String) -> Option<WitnessView>, "Lead/View" => "Lead/View" {
         Ok(leader_watch::witness_view(services, &caller, &id))
+    }
+    /// How long ago this witness has renewed the lease of the cluster with this UUID. Needs feature level 13.
+    GetRenewalAge(caller: String, id: String) -> Option<Duration>, "Lead/RenewalAge" => "Lead/RenewalAge" {
+        Ok(leader_watch::renewal_age(services, &caller, &id))
     }
     /// The addresses and CAs that another cluster announces. Needs feature level 12.
     AcceptAnnouncement(caller: Peer, theirs: Announcement) -> Announcement, "Lead/Announce" => "Lead/Announce" {

@@ -3,7 +3,7 @@
 use super::calls::{self, Call, Configuration};
 use super::requests::{AcceptAnnouncement, RequestVote, ask_manager};
 use super::{announcements, background, commit, configure, copies, leader_watch, reconnect_check};
-use crate::{groups, peers};
+use crate::{groups, peers, replaced_leader};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
@@ -40,6 +40,12 @@ pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> 
             require_peer(&state, &caller, &group)?;
             return to_bytes(&leader_watch::answer_as_peer(services, &caller, &group, known).await);
         }
+        Call::WatchLeader(group, known) => {
+            require_peer(&state, &caller, &group)?;
+            replaced_leader::note_call_of_follower(services);
+            return to_bytes(&leader_watch::answer_as_peer(services, &caller, &group, known).await);
+        }
+        Call::RenewalAge(id) => return to_bytes(&leader_watch::answer_lost_node(services, caller, id).await?),
         Call::WatchLease(id, was_in_sync) => return to_bytes(&leader_watch::answer_as_witness(services, caller, id, was_in_sync).await?),
         Call::Announce(theirs) => {
             let accepted = ask_manager(services, &background(announcements::COMMIT_TIMEOUT), AcceptAnnouncement(caller, theirs)).await;

@@ -90,7 +90,7 @@ pub fn leader(services: &CcrServices, context: &Context, name: &str, index: Opti
     };
     let seat = state.seat(name);
     let enforced = seat.filter(|seat| state.enforces_lead(*seat));
-    let is_here = enforced.map_or(!group.is_followed(), |seat| seat.is_holder());
+    let is_here = enforced.map_or(!group.is_followed() && !group.is_replaced(), |seat| seat.is_holder());
     let refusal = leadership::refusal(&state, group, lease(services, name)).map(|(_, reason)| reason);
     let leader = if is_here { &state.cluster_name } else { &group.peer.name };
     Leader { refusal, name: Some(leader.clone()), epoch: seat.map(|seat| seat.record().epoch) }

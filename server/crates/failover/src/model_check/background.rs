@@ -17,7 +17,7 @@ use tandem_state::{CopyState, IndexMetadata, ReplicationEntry};
 const CHANGES_MAX: usize = 100;
 
 type Task = fn(&mut World, Site) -> Option<()>;
-const TASKS: [Task; 7] = [
+const TASKS: [Task; 8] = [
     World::exchange_fallback,
     World::apply_metadata,
     World::confirm_metadata,
@@ -25,6 +25,7 @@ const TASKS: [Task; 7] = [
     World::manage_followers,
     World::cache_sync_states,
     World::vote,
+    World::ask_standby,
 ];
 
 impl World {

@@ -14,7 +14,8 @@ use tandem_state::{IndexMetadata, IndexOrigin, IndexState};
 
 impl World {
     pub(super) fn has_lease_for(&self, site: Site, name: &str) -> bool {
-        self.sites[site].lead_over(name).is_none_or(|seat| may_serve(seat, self.held_lease(site), clock::now()).is_ok())
+        self.sites[site].check_not_replaced(name).is_ok()
+            && self.sites[site].lead_over(name).is_none_or(|seat| may_serve(seat, self.held_lease(site), clock::now()).is_ok())
     }
 
     pub(super) fn write_everywhere(&mut self) {

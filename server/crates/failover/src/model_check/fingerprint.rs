@@ -38,7 +38,7 @@ impl World {
         let order = self.group(other(site)).map(|peer| peer.options.alone_after.set_millis.cmp(&fallback.set_millis));
         (group.is_followed(), group.is_paused(), group.promotions, &group.rule.excludes, group.options.synchronous, fallback.limit, order)
             .hash(hasher);
-        (group.follow_errors(), Vec::from_iter(group.replacements.keys()), group.is_unsettled()).hash(hasher);
+        (group.follow_errors(), Vec::from_iter(group.replacements.keys()), group.is_unsettled(), group.is_replaced()).hash(hasher);
         group
             .awaited_metadata()
             .map(|part| (part.is_awaited(), part.has_confirmed(part.last_change()), part.refused_indices()))

@@ -4,8 +4,8 @@
 //! the voting protocol and the assessment are the product's. The model supplies what lies between them: documents, links and scheduling.
 //!
 //! A step is one [`Event`], after which the background tasks run until they rest. A bounded number of steps are *races* instead: the tasks
-//! stop after a few changes, or the message to the other cluster is lost. Races between the nodes of one cluster, clocks and copies of
-//! disks are left to the simulations.
+//! stop after a few changes, or the message to the other cluster is lost. Restarts and copies of disks have a search of their own, in
+//! `replaced_leader`. Races between the nodes of one cluster, and clocks, are left to the simulations.
 
 mod background;
 mod clients;
@@ -13,6 +13,7 @@ mod events;
 mod fingerprint;
 mod observe;
 mod properties;
+mod replaced_leader;
 mod votes;
 mod world;
 
@@ -21,17 +22,18 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use tandem_common::planted::{self, Bug};
-use world::{Acknowledgement, Setup, World};
+use world::{Acknowledgement, Guard, Setup, World};
 
 /// The pairs that `tandem protect` makes, and a strict one in which one index may fall back.
-const SETUPS: [Setup; 7] = [
-    Setup { acknowledgement: Acknowledgement::Strict, has_witness: false },
-    Setup { acknowledgement: Acknowledgement::Mixed, has_witness: false },
-    Setup { acknowledgement: Acknowledgement::FallsBack, has_witness: false },
-    Setup { acknowledgement: Acknowledgement::Asynchronous, has_witness: false },
-    Setup { acknowledgement: Acknowledgement::Strict, has_witness: true },
-    Setup { acknowledgement: Acknowledgement::FallsBack, has_witness: true },
-    Setup { acknowledgement: Acknowledgement::Asynchronous, has_witness: true },
+const SETUPS: [Setup; 8] = [
+    Setup { acknowledgement: Acknowledgement::Strict, guard: Guard::None },
+    Setup { acknowledgement: Acknowledgement::Mixed, guard: Guard::None },
+    Setup { acknowledgement: Acknowledgement::FallsBack, guard: Guard::None },
+    Setup { acknowledgement: Acknowledgement::Asynchronous, guard: Guard::None },
+    Setup { acknowledgement: Acknowledgement::Asynchronous, guard: Guard::AsksStandby },
+    Setup { acknowledgement: Acknowledgement::Strict, guard: Guard::Witness },
+    Setup { acknowledgement: Acknowledgement::FallsBack, guard: Guard::Witness },
+    Setup { acknowledgement: Acknowledgement::Asynchronous, guard: Guard::Witness },
 ];
 /// A race stops the background tasks after at most this many changes.
 const RACE_CHANGES_MAX: usize = 3;

@@ -35,7 +35,16 @@ pub(super) fn identity(site: Site) -> Peer {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Setup {
     pub(super) acknowledgement: Acknowledgement,
-    pub(super) has_witness: bool,
+    pub(super) guard: Guard,
+}
+
+/// What stops a former leader, besides the writes that wait for its follower.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Guard {
+    None,
+    /// The option `refuse_writes_if_replaced`.
+    AsksStandby,
+    Witness,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -132,13 +141,14 @@ impl World {
         world.write_everywhere();
         let synchronous = setup.acknowledgement != Acknowledgement::Asynchronous;
         let mut options = GroupOptions { synchronous, standby: true, forward_writes: true, forward_requests: true, ..Default::default() };
+        options.refuse_writes_if_replaced = setup.guard == Guard::AsksStandby;
         if setup.acknowledgement == Acknowledgement::FallsBack {
             options.alone_after = options.alone_after.changed_to(Some(FALLBACK_TIMEOUT), NOW_MILLIS);
         }
         let rule = FollowRule { name: Group::rule_name(GROUP), pattern: "*".into(), saved_objects: true, ..FollowRule::default() };
         world.put_group(1, Group::new(GROUP.into(), rule, options)).unwrap();
         world.announce(1);
-        if setup.has_witness {
+        if setup.guard == Guard::Witness {
             world.enable_failover();
         }
         world.settle();

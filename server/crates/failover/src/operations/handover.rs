@@ -2,6 +2,7 @@
 
 use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
 use crate::assessment::fitness;
+use crate::lead::reclaim::{Reclaim, reclaim};
 use crate::peers::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
 use crate::{node_condition, peers, readiness};
 use std::sync::Arc;
@@ -227,16 +228,41 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
 
 /// Asks the follower how far it is. Fails if it has given up.
 async fn follower_status(services: &CcrServices, operation: &Operation) -> Result<Status> {
-    let status = calls::call(services, (&operation.alias, &operation.peer), GetStatus(operation.id.clone()), STATUS_LIMIT).await?;
+    let call = calls::call(services, (&operation.alias, &operation.peer), GetStatus(operation.id.clone()), STATUS_LIMIT);
+    let silent = || Error::unreachable(format!("cluster [{}] does not answer", operation.peer.name));
+    let status = clock::timeout(STATUS_LIMIT, call).await.ok_or_else(silent)??;
     if status.is_abandoned {
         return Err(given_up(format!("cluster [{}] has given the switch up", operation.peer.name)));
     }
     Ok(status)
 }
 
+/// Takes the place of a step that stops writes, while the follower is silent and the voters can rule out that it leads.
+///
+/// # Errors
+/// This cluster has won a later epoch, so the handover is given up.
+pub(super) async fn outlast_follower(services: &CcrServices, operation: &Operation, waited: Duration) -> Result<Option<Attempt>> {
+    let state = services.cluster.state();
+    let Some(group) = operation.scope.group().filter(|group| operation.is_fence() && state.followed_group(group).is_err()) else {
+        return Ok(None);
+    };
+
+    let follower = &operation.peer.name;
+    match reclaim(services, group, &operation.id, waited).await? {
+        Reclaim::NotDue => Ok(None),
+        Reclaim::Pending => {
+            Ok(Some(Attempt::Waiting(format!("[{follower}] does not answer, so this cluster asks the witness for the lead"))))
+        }
+        Reclaim::Won => Err(given_up(format!("cluster [{follower}] does not answer, and has not kept the leader lease"))),
+    }
+}
+
 /// Waits for [`calls::Release`], which ends this step.
 pub(super) async fn wait_for_follower(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
-    follower_status(services, operation).await?;
+    // It has taken over by a failover, while this cluster was away.
+    if follower_status(services, operation).await?.is_ready {
+        return Ok(Attempt::Done(None));
+    }
     Ok(Attempt::Waiting(format!("[{}] does not have every write yet", operation.peer.name)))
 }
 

@@ -14,7 +14,7 @@ mod handover;
 mod left_out;
 mod plan;
 mod plan_indices;
-mod rebuilt;
+pub(crate) mod rebuilt;
 mod serve;
 mod steps;
 mod switch;

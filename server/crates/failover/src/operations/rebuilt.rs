@@ -87,13 +87,19 @@ pub(super) fn describe(services: &CcrServices, context: &Context, state: &Cluste
     if let Some(own) = own.filter(|own| own.peer.uuid != caller.uuid) {
         follower.require(VALIDATE, &own.local_pattern())?;
     }
+    Ok(view(state, caller, name))
+}
+
+/// Returns what a caller that may ask is told of a group. Pure.
+pub(crate) fn view(state: &ClusterState, caller: &Peer, name: &str) -> GroupView {
+    let own = state.groups.get(name);
     let is_bound = |own: &&Arc<Group>| !own.is_followed() && state.is_bound_to_follower(own);
-    Ok(GroupView {
+    GroupView {
         leader: own.filter(|own| own.is_followed()).map(|own| own.peer.clone()),
         bound_to: own.filter(is_bound).map(|own| own.peer.clone()),
         promotions: own.map_or(0, |own| own.promotions),
         definition: definition_for(state, caller, name),
-    })
+    }
 }
 
 /// Returns the definition that the caller had, or else the one that this cluster has. Pure.

@@ -5,7 +5,7 @@ use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::peers::pair::PairCall;
 use crate::readiness::{self, trials};
-use crate::{deleted, force_merge, lost_writes, standby, synchronous, two_leaders};
+use crate::{deleted, force_merge, lost_writes, replaced_leader, standby, synchronous, two_leaders};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -137,6 +137,11 @@ async fn answer(
             calls::Abandon::reply(&())
         }
         Call::MergeOnStandby(merge) => calls::MergeOnStandby::reply(&force_merge::answer(services, state, caller, merge).await?),
+        Call::GetForks(name) => {
+            let group = state.standby_group().filter(|group| group.name == name && !group.is_followed() && group.peer.uuid == caller.uuid);
+            let group = group.ok_or_else(|| Error::illegal_argument(format!("this cluster has not replaced cluster [{}]", caller.name)))?;
+            calls::GetForks::reply(&replaced_leader::forks(services, state, group).await?)
+        }
         Call::OperatePair(call) => for_pair(services, context, caller, *call).await,
         Call::GetStatus(id) => calls::GetStatus::reply(&status(state, caller, &id)?),
     }

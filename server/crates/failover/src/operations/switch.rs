@@ -3,18 +3,23 @@
 use super::{ACTION, Attempt, follow, full_disk, handover};
 use crate::group_api;
 use crate::groups::GroupPromotion;
+use crate::lead::reclaim::is_peer_silent;
 use crate::peers::calls::{self, BeginHandover, Credentials, GetStatus, GetStopped, Handover, Release, Status, Stopped};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_action::requests::primary_stats;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::drain::{has_versions, is_copied};
 use tandem_following::promote::PromoteRequest;
 use tandem_following::{CcrServices, promote as single, withheld, write_aliases};
-use tandem_state::operations::{Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
+use tandem_state::operations::{Kind, Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
+
+/// How long a switchover waits for an old leader that has fallen silent, if that follows by itself when it is back.
+const REVERSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// For each group: its last switchover on this cluster manager, and when that began to stop the writes.
 #[derive(Default)]
@@ -214,6 +219,30 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
     }
     write_aliases::hand_over(&services.cluster, context, &operation.report.write_indices).await?;
     Ok(Attempt::Done(Some(Report { promotion: serde_json::to_value(&promoted).ok(), ..operation.report.clone() })))
+}
+
+/// Ends a switchover whose leader was lost, once this cluster leads by the votes. The old leader needs no operation to follow it.
+///
+/// # Errors
+/// The operation has no more to do.
+pub(super) fn end_without_leader(services: &CcrServices, operation: &Operation, waited: Duration) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(seat) = operation.scope.group().and_then(|group| state.seat(group)) else { return Ok(()) };
+    let has_followed = operation.kind == Kind::Switchover || operation.has_done(Step::Follow);
+    if !has_followed || !is_promoted(&state, operation) || !seat.record().is_automatic() || !seat.is_holder() {
+        return Ok(());
+    }
+
+    let former = &operation.peer.name;
+    match operation.step() {
+        Some(Step::CatchUp | Step::Protect | Step::StopWrites | Step::Drain) => {
+            Err(handover::given_up(format!("this cluster leads, but has taken over from [{former}] by a failover")))
+        }
+        Some(Step::Reverse) if seat.record().terms.rejoin && waited >= REVERSE_TIMEOUT && is_peer_silent(services, seat, waited) => {
+            Err(handover::given_up(format!("this cluster leads, but [{former}] does not answer. It follows by itself when it is back")))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Waits until the old leader follows.

@@ -8,11 +8,12 @@ use crate::groups::{GroupPromotion, PromotedGroup};
 use crate::operations::{self, OperationRequest, Selection};
 use crate::peers::calls::{self, CALL_LIMIT, Describe};
 use crate::peers::pair::PairTask;
-use crate::{group_api, pair_status, peers};
+use crate::{group_api, lead, pair_status, peers};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_api::pair_operations::PairOperationState::{self, Done, Planned, Running};
 use tandem_api::pair_operations::{FailoverRequest, PairOperation, SwitchoverRequest};
+use tandem_api::problem::Remedy;
 use tandem_api::text::{counted, quoted};
 use tandem_common::units::format_time;
 use tandem_common::{Action, Context, Error, Result};
@@ -98,7 +99,14 @@ fn rejoin_command(group: &Group) -> String {
 /// Answers for a cluster that does not follow: it leads already, or is a former leader that has yet to rejoin.
 async fn without_following(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<PairOperation> {
     let here = ClusterLabels::new(state, &group.peer).here;
-    if let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) {
+    let not_following = || {
+        let (other, rejoin) = (&group.peer.name, rejoin_command(group));
+        Err(Error::illegal_argument(format!("cluster [{here}] does not follow [{other}] yet. At {here}: tandem {rejoin}")))
+    };
+
+    if group.is_replaced() {
+        return not_following();
+    } else if let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) {
         if let Err(blocked) = services.cluster.lead_left(seat) {
             let mut reason = seat.explain(blocked);
             if !seat.is_holder() {
@@ -110,11 +118,7 @@ async fn without_following(services: &CcrServices, state: &ClusterState, group: 
         && let Ok(theirs) = calls::call(services, (remote.alias(), &group.peer), Describe(group.name.clone()), CALL_LIMIT).await
         && theirs.promotions > group.promotions
     {
-        let rejoin = rejoin_command(group);
-        return Err(Error::illegal_argument(format!(
-            "cluster [{here}] does not follow [{}] yet. At {here}: tandem {rejoin}",
-            group.peer.name
-        )));
+        return not_following();
     }
     Ok(response(state, Done, format!("{here} leads already.")))
 }
@@ -132,7 +136,7 @@ pub(super) async fn failover_here(
     if !group.is_followed() {
         return without_following(services, &state, group).await;
     }
-    let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
+    let here = &ClusterLabels::new(&state, &group.peer).here;
     let promotion = GroupPromotion {
         drain_timeout: FAILOVER_DRAIN_TIMEOUT,
         dry_run: mode == RunMode::DryRun,
@@ -156,10 +160,7 @@ pub(super) async fn failover_here(
         promoted.indices.iter().filter_map(|index| Some(index.warning.as_ref()?.replace("this cluster", here))).collect::<BTreeSet<_>>(),
     );
     outcome.warnings.extend(promoted.not_promoted.iter().map(|(index, why)| format!("{here} goes on without {index}: {why}.")));
-    if !state.leads.record(&group.name).is_some_and(|record| record.is_automatic() && record.terms.rejoin) {
-        let advice = format!("Keep clients away from {former}, and make it the standby as soon as it runs.");
-        outcome.follow_up.push(follow_up(advice, former, &group.peer.uuid, &[rejoin_command(group)]));
-    }
+    outcome.follow_up.extend(rejoin_advice(&state, group));
     Ok(outcome)
 }
 
@@ -179,6 +180,15 @@ async fn plan_failover(
         if status.leader.reachable == Some(false) && status.witness.as_ref().is_some_and(|witness| witness.reachable == Some(false)) {
             plan.warnings.push(format!("Neither {former} nor the witness is reachable, so the vote will fail. See --accept-two-leaders."));
         }
+    } else if group.options.refuse_writes_if_replaced && !status.failover.automatic {
+        plan.warnings.push(format!(
+            "{former} refuses writes once it has asked {here} and heard that {here} leads. While it cannot reach {here}, both clusters may \
+             take writes. When it starts, it holds writes for up to 5 s to ask."
+        ));
+        plan.warnings.push(format!(
+            "{former} never rejoins or drops anything by itself. Its status then says whether it has writes that {here} lacks. To let it \
+             take writes again as a separate cluster, run `tandem dr remove` there."
+        ));
     } else {
         plan.warnings.push(format!("Nothing stops {former}. If it runs or returns, both clusters may take writes until it has rejoined."));
     }
@@ -240,12 +250,41 @@ async fn await_switchover(services: &CcrServices, context: &Context, group: &Gro
     }
     let state = services.cluster.state();
     let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
+    let leads = lead::leader(services, context, &group.name, None).refusal.is_none();
     let outcome = match &operation.outcome {
         Some(Outcome::Done) => response(&state, Done, format!("{here} leads, and {former} is its standby.")),
+        // The former leader was lost on the way, which does not undo what the operator has asked for.
+        Some(Outcome::Failed(_)) if leads => leading_without_standby(services, context, &state, group).await,
+        None if leads && peers::reach(services, &group.peer, CALL_LIMIT).await.is_err() => {
+            leading_without_standby(services, context, &state, group).await
+        }
         Some(Outcome::Failed(error)) => return Err(Error::illegal_argument(format!("the switchover has failed: {error}"))),
         Some(Outcome::Cancelled) => return Err(Error::illegal_argument("the switchover was cancelled")),
         None if operation.detail.is_empty() => response(&state, Running, format!("{here} is taking over.")),
         None => response(&state, Running, operation.detail.clone()),
     };
     Ok(PairOperation { operation: Some(id), ..outcome })
+}
+
+/// Answers a switchover after which this cluster leads, although the former leader has not done its part.
+async fn leading_without_standby(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> PairOperation {
+    let ClusterLabels { here, peer: former } = &ClusterLabels::new(state, &group.peer);
+    let status = pair_status::get(services, context).await;
+    let event = status.events.into_iter().find(|event| event.leader == *here);
+    let mut outcome = response(state, Done, event.map_or_else(|| format!("{here} leads."), |event| event.description));
+    if status.standby.is_some_and(|standby| standby.reachable != Some(true)) {
+        outcome.warnings.push(format!("{former} does not answer, so {here} has no standby until it is back."));
+    }
+    outcome.follow_up.extend(rejoin_advice(state, group));
+    outcome
+}
+
+/// Returns what an operator has to do at a former leader that does not follow by itself.
+fn rejoin_advice(state: &ClusterState, group: &Group) -> Option<Remedy> {
+    if state.leads.record(&group.name).is_some_and(|record| record.is_automatic() && record.terms.rejoin) {
+        return None;
+    }
+    let former = ClusterLabels::new(state, &group.peer).peer;
+    let advice = format!("Keep clients away from {former}, and make it the standby as soon as it runs.");
+    Some(follow_up(advice, &former, &group.peer.uuid, &[rejoin_command(group)]))
 }

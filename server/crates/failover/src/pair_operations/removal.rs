@@ -195,6 +195,9 @@ impl Removal<'_> {
                     .push(format!("{other} is not told, and its writes may wait for {here}. If {other} is lost, fail over first."));
             } else {
                 plan.steps.push(self.leader_step());
+                if self.state.standby_group().is_some_and(|group| group.is_replaced()) {
+                    plan.steps.push(format!("{here} takes writes again, although {other} has replaced it."));
+                }
                 plan.warnings.push(format!("{other} is not told. If it has taken over, {here} lacks its writes, and both take writes."));
                 plan.warnings.push("Point all clients at the cluster that has led last, and at no other.".to_owned());
             }

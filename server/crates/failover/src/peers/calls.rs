@@ -4,6 +4,7 @@ use super::pair::PairCall;
 use super::replay;
 use super::retry_once;
 use crate::assessment::site::{ReportPurpose, SiteReport};
+use crate::replaced_leader::Forks;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -109,6 +110,8 @@ calls! {
     OperatePair(call: Box<PairCall>) -> serde_json::Value, "OperatePair";
     /// Repeats a force merge of the caller, which is the leader. Needs feature level 12.
     MergeOnStandby(merge: StandbyMerge) -> Vec<ShardFailure>, "ForceMerge";
+    /// Where the shards of a group have forked from those of the caller, which this cluster has replaced. Needs feature level 13.
+    GetForks(group: String) -> Forks, "Forks";
 }
 
 /// The body of [`MergeOnStandby`].

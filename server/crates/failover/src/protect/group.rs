@@ -61,6 +61,7 @@ impl Change {
         options.synchronous = !request.is_asynchronous();
         let level = state.feature_level.min(request.leader.facts.feature_level);
         options.refuse_stale_reads = options.synchronous && level >= feature_level::PAIR_OPERATIONS;
+        options.refuse_writes_if_replaced = level >= feature_level::REPLACED_LEADERS;
         let falls_back = options.synchronous && choice == Some(WithoutStandby::Continue);
         options.alone_after.limit = falls_back.then(|| before.options.alone_after.limit.unwrap_or(ALONE_AFTER));
         // The voters say whether there is failover. A request that was cut off may have stored only the wish for it.
@@ -83,6 +84,9 @@ impl Change {
         share.steps.push(format!("{here} follows all of {leader} as the group {GROUP}, and forwards writes. {waiting}."));
         if own.is_some() && options.refuse_stale_reads && !before.options.refuse_stale_reads {
             share.steps.push("A cluster that is out of sync forwards reads to the leader, or answers them with 503.".to_owned());
+        }
+        if own.is_some() && options.refuse_writes_if_replaced && !before.options.refuse_writes_if_replaced {
+            share.steps.push("Without automatic failover, a leader that hears that its standby has taken over refuses writes.".to_owned());
         }
         if own.is_some() && before.options.synchronous && !options.synchronous {
             share.warnings.push(format!("The pair is synchronous now. Afterwards {here} may lack acknowledged writes."));

@@ -13,7 +13,7 @@ mod serve;
 
 pub use catch_up::show_on_standby;
 pub use purpose::{Kind, Purpose};
-pub use reads::{LocalRead, forward_read};
+pub use reads::{LocalRead, forward_read, may_be_outdated};
 pub use route::forward;
 pub(crate) use serve::admit_user;
 pub use serve::{ACTION, Handler, answer};

@@ -1,4 +1,4 @@
-//! Reads under `refuse_stale_reads`, at the cluster that does not lead.
+//! Reads under `refuse_stale_reads`, at the cluster that does not lead, and at a node that has lost the cluster that does.
 //!
 //! While the other cluster is known to lead, a read that the local copy cannot answer in full is forwarded, or gets 503. While no leader is
 //! known, the local copy is the best that there is, and answers with a warning.
@@ -16,6 +16,8 @@ use tandem_state::groups::Group;
 
 /// How long a read waits to learn whether a silent leader lives.
 const VERDICT_TIMEOUT: Duration = Duration::from_secs(5);
+/// For how long a node of the leader must be out of touch before it refuses reads. The election of a cluster manager is shorter.
+const ELECTION_TIME: Duration = Duration::from_secs(2);
 
 /// Whether a read has run on the local copy.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,20 +47,26 @@ pub async fn forward_read(
         let state = services.cluster.state();
         let Some(group) = state.relaying_group() else { return Ok(None) };
         let role = Role::of(services, context, group);
-        if role == Role::Leads {
+        let out_of_touch_for = services.cluster.out_of_touch_for();
+        if role == Role::Leads && out_of_touch_for.is_none() {
             return Ok(None);
         }
+
         let reach = Reach::new(&state, group, purpose);
         let now = clock::now();
         let evidence = *services.leader_watch.evidence();
+        let is_left_behind = out_of_touch_for.is_some_and(|time| time >= ELECTION_TIME) && evidence.do_others_serve(now);
         let is_current = role == Role::Follows
             && local != LocalRead::Incomplete
             && evidence.is_in_sync(now)
-            && services.cluster.check_lease().is_ok()
+            && out_of_touch_for.is_none()
             && (reach != Reach::Group || is_readable(&state, group, purpose));
         match evidence.status(now) {
             _ if reach == Reach::Outside => return Ok(None),
             LeaderStatus::Leading if is_current => return Ok(None),
+            status if is_left_behind && status != LeaderStatus::Leading => return Err(refusal_of_lost_node(services)),
+            // As far as this node knows, its own cluster leads. So it does not wait for word of the other.
+            LeaderStatus::Unknown | LeaderStatus::Suspect if role == Role::Leads => return Ok(answer_with_warning(&state, context)),
             // The missing shards may be of the other indices.
             _ if reach == Reach::Mixed && local != LocalRead::Untried => return Ok(None),
             LeaderStatus::Leading if reach == Reach::Mixed => {
@@ -76,16 +84,21 @@ pub async fn forward_read(
             LeaderStatus::NotLeading
                 if role == Role::Between && now < until && state.seat(&group.name).is_some_and(|seat| !seat.is_holder()) => {}
             LeaderStatus::Unknown | LeaderStatus::Suspect if !is_current && now < until => {}
-            _ => {
-                if local == LocalRead::Untried {
-                    let here = &state.cluster_name;
-                    context.warnings.extend([format!("cluster [{here}] reaches no leader, so its answer may lack acknowledged writes")]);
-                }
-                return Ok(None);
-            }
+            _ => return Ok(answer_with_warning(&state, context)),
         }
         clock::sleep(PAUSE).await;
     }
+}
+
+/// Whether the local copy may be stale or lack shards although the other cluster, or other nodes of this one, could answer.
+pub fn may_be_outdated(services: &CcrServices) -> bool {
+    services.cluster.state().followed_standby_group().is_some() || services.cluster.out_of_touch_for().is_some()
+}
+
+fn answer_with_warning(state: &ClusterState, context: &Context) -> Option<Response> {
+    let here = &state.cluster_name;
+    context.warnings.extend([format!("cluster [{here}] reaches no leader, so its answer may lack acknowledged writes")]);
+    None
 }
 
 /// Which indices a read names.
@@ -120,6 +133,16 @@ impl Reach {
 async fn send(services: &CcrServices, context: &Context, group: &Group, call: Call) -> Result<Reply> {
     let remote = calls::connection(services, group).await?;
     services.leader_watch.guard(clock::now(), calls::send(&remote, group, call, limit(context))).await.map_err(Error::unreachable)?
+}
+
+fn refusal_of_lost_node(services: &CcrServices) -> Error {
+    Error::UnavailableShards {
+        reason: format!(
+            "node [{}] has lost its cluster, whose other nodes lead, so its copy may be stale or incomplete. Send the read to another node, \
+             or add [preference=_local] to read this copy",
+            services.cluster.local_node().name
+        ),
+    }
 }
 
 fn refusal(group: &Group, why: &str) -> Error {

@@ -87,9 +87,7 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     let local = handler(app.clone(), call);
     let state = app.services.cluster.state();
     let response = match &request {
-        Some((purpose, request))
-            if purpose.kind == relay::Kind::Read && state.refuses_stale_reads() && state.followed_standby_group().is_some() =>
-        {
+        Some((purpose, request)) if purpose.kind == relay::Kind::Read && state.refuses_stale_reads() => {
             partial::read_or_forward(&app, &context, purpose, request, local).await?
         }
         _ => local.await?,

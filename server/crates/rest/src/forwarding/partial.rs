@@ -1,4 +1,4 @@
-//! Forwards a read after all if the standby lacks shards. A node learns that another is gone only seconds after its calls begin to fail.
+//! Forwards or refuses a read after all if it lacks shards. A node learns that another is gone only seconds after its calls begin to fail.
 
 use crate::App;
 use crate::framework::respond::Response;
@@ -34,7 +34,8 @@ pub(super) async fn read_or_forward(
             return Ok(Response::of_relayed(response));
         }
     };
-    if lacks_shards(&outcome)
+    if relay::may_be_outdated(&app.services)
+        && lacks_shards(&outcome)
         && let Some(response) = forward(LocalRead::Incomplete).await?
     {
         return Ok(Response::of_relayed(response));

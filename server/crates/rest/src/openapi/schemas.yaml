@@ -354,6 +354,7 @@ Group:
   forward_writes: boolean
   forward_requests: boolean
   refuse_stale_reads: boolean
+  refuse_writes_if_replaced: boolean
   standby: boolean
   failover: Failover
 Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue, asynchronous: boolean, accept_data_loss: boolean}

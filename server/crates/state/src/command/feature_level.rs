@@ -19,6 +19,9 @@ impl Command {
         if matches!(self, Command::Group(command) if matches!(**command, GroupCommand::RemovePair(_))) {
             state.require_feature_level(feature_level::PAIR_OPERATIONS, "the removal of a pair")?;
         }
+        if matches!(self, Command::Group(command) if matches!(**command, GroupCommand::NoteStandby(_))) {
+            state.require_feature_level(feature_level::REPLACED_LEADERS, "[refuse_writes_if_replaced]")?;
+        }
         if matches!(self, Command::NoteLeaderPosition(_) | Command::RestoreDefinition(_) | Command::PurgeDefinitions(_)) {
             state.require_feature_level(feature_level::KEPT_DELETIONS, "deleted indices and definitions")?;
         }

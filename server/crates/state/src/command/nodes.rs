@@ -99,10 +99,15 @@ impl NodeJoined {
     fn begin_incarnation(&self, state: &mut ClusterState) {
         let first = state.incarnations.is_empty().then_some(NewIncarnation { id: self.node.session.0, is_copied: false });
         let Some(new) = self.incarnation.or(first) else { return };
+        let ended = state.incarnations.current();
         let incarnations = Arc::make_mut(&mut state.incarnations);
         incarnations.begin(new.id, state.version);
         if new.is_copied {
             incarnations.copied = incarnations.current().number;
+        }
+
+        if incarnations.current() != ended {
+            state.ask_standby_after_start();
         }
     }
 }

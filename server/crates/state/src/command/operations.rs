@@ -146,6 +146,8 @@ fn replace_peer(state: &mut ClusterState, name: &str, lost: &str, peer: &Peer) -
     group.peer = peer.clone();
     group.epoch += 1;
     group.confirmed = Some(MetadataPart::joining(version));
+    // An operator has declared the cluster lost that had replaced this one.
+    group.promoted_standby = None;
     synchronous::release(state, &members, lost);
     if state.feature_level >= feature_level::REVOKED_CLUSTERS {
         Revocation::Revoke(lost.to_owned()).apply(state);

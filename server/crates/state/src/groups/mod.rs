@@ -7,12 +7,14 @@ mod alone_after;
 mod forwarding;
 mod metadata;
 mod moments;
+mod promoted_standby;
 mod replacements;
 mod thinning;
 
 pub use alone_after::{AloneAfter, Waited};
 pub use metadata::{MetadataPart, TakenMetadata};
 pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
+pub use promoted_standby::{PromotedStandby, Unreplicated};
 pub use replacements::{Replacement, Replacements, Source};
 
 use super::alter::final_name;
@@ -75,6 +77,12 @@ pub struct Group {
     /// On the leader: what the follower has confirmed of the metadata; `None` if it is not known to confirm any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) confirmed: Option<MetadataPart>,
+    /// On a leader with the option `refuse_writes_if_replaced`: that it has found its standby promoted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) promoted_standby: Option<PromotedStandby>,
+    /// On such a leader: whether the cluster has started, and has not asked its standby since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) must_ask_standby: bool,
 }
 
 /// The role of a cluster in a group.
@@ -116,6 +124,10 @@ pub struct GroupOptions {
     /// `forward_requests`, and needs feature level 12.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuse_stale_reads: bool,
+    /// Whether a leader without automatic failover refuses writes once it knows that its standby was promoted. It needs `forward_requests`
+    /// and feature level 13.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refuse_writes_if_replaced: bool,
     /// Automatic failover; `None` if it is off.
     pub failover: Option<Failover>,
     /// Whether the follower is a standby of the whole cluster: it also has the leader's definitions and saved objects.

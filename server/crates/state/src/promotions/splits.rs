@@ -135,6 +135,8 @@ impl Split {
                 && state.write_blocks(index).is_empty()
                 && state.global_blocks().is_empty()
                 && state.refuse_fenced(&index.name).is_ok()
+                // A replaced leader takes none, and a clone of its standby is no second leader of its pair.
+                && state.group_of_leader(index).is_none_or(|group| group.promoted_standby().is_none())
                 && state.lead_over(&index.name).is_none_or(|seat| !without_lead.contains(&seat.record().group))
         };
         match self.indices() {

@@ -1,5 +1,5 @@
-//! What a node of a pair knows about the other cluster while its own does not lead. It is kept in memory, and comes straight from that
-//! cluster and the witness, so it needs neither a disk nor a cluster manager.
+//! What a node of a pair knows about the leader, while its own cluster does not lead or it has lost that. It is kept in memory, and comes
+//! straight from the other cluster and the witness, so it needs neither a disk nor a cluster manager.
 
 use parking_lot::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -15,6 +15,8 @@ const IN_FLIGHT_MARGIN: Duration = Duration::from_millis(500);
 const VERDICT_TIMEOUT: Duration = Duration::from_millis(2_500);
 /// How long a healthy former leader takes to follow its successor.
 const REJOIN_TIME: Duration = Duration::from_secs(3);
+/// How long a word that other nodes of this cluster serve counts. They are asked for it twice a second.
+const OTHERS_SERVE_FOR: Duration = Duration::from_millis(1_500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state of the other cluster.
@@ -28,7 +30,7 @@ pub enum LeaderStatus {
     NotLeading,
     /// It has just gone silent, and the witness may yet confirm that it leads.
     Suspect,
-    /// It is unreachable, and the witness confirms that it leads.
+    /// It is unreachable, and a voter confirms that it leads: the witness, or this cluster, which it still reaches.
     Partitioned,
     /// It is unreachable, and nobody confirms that it leads.
     Lost,
@@ -41,13 +43,15 @@ pub struct PeerAnswer {
     pub asked: Instant,
     /// Whether it leads.
     pub is_leading: bool,
+    /// Whether the node that has answered is in touch with its cluster.
+    pub has_manager: bool,
     /// Since when its answers have said so. An earlier release does not tell.
     pub leading_since: Option<Instant>,
     /// Whether its writes wait for this cluster, which has all earlier ones.
     pub is_in_sync: bool,
 }
 
-/// The last renewal of the other cluster's lease, as the witness has reported it.
+/// The last renewal of the other cluster's lease, as a voter has reported it.
 #[derive(Clone, Copy, Debug)]
 pub struct WitnessedLease {
     /// The renewal was not before this time.
@@ -69,6 +73,16 @@ pub struct Silence {
     pub lacks_witness: bool,
     /// What the witness has said since.
     pub lease: Option<WitnessedLease>,
+    /// What the cluster manager of this cluster has said since. Behind a one-way link it still gets the renewals.
+    pub own_lease: Option<WitnessedLease>,
+}
+
+impl Silence {
+    /// Returns the renewals that show that the other cluster has led since it fell silent, and still does.
+    fn proofs(self, now: Instant) -> impl Iterator<Item = WitnessedLease> {
+        let leases = [self.lease, self.own_lease].into_iter().flatten();
+        leases.filter(move |lease| lease.renewed > self.began + IN_FLIGHT_MARGIN && now < lease.overdue)
+    }
 }
 
 /// What a node has heard.
@@ -78,6 +92,8 @@ pub struct LeaderEvidence {
     pub answer: Option<PeerAnswer>,
     /// The silence since then.
     pub silence: Option<Silence>,
+    /// When the standby or the witness last said that other nodes of this node's own cluster lead.
+    pub others_served: Option<Instant>,
 }
 
 impl LeaderEvidence {
@@ -90,7 +106,7 @@ impl LeaderEvidence {
                 None => LeaderStatus::Unknown,
             };
         };
-        if silence.lease.is_some_and(|lease| lease.renewed > silence.began + IN_FLIGHT_MARGIN && now < lease.overdue) {
+        if silence.proofs(now).next().is_some() {
             LeaderStatus::Partitioned
         } else if !silence.lacks_witness && now < silence.noticed + VERDICT_TIMEOUT {
             LeaderStatus::Suspect
@@ -101,10 +117,21 @@ impl LeaderEvidence {
 
     /// Whether the latest word is that this cluster has every acknowledged write. Pure.
     pub fn is_in_sync(&self, now: Instant) -> bool {
-        match self.silence.and_then(|silence| silence.lease) {
+        let leases = self.silence.into_iter().flat_map(|silence| [silence.lease, silence.own_lease]).flatten();
+        match leases.max_by_key(|lease| lease.renewed) {
             Some(lease) => lease.is_in_sync,
             None => self.recent_answer(now).is_some_and(|answer| answer.is_in_sync),
         }
+    }
+
+    /// Whether a node of the other cluster that is in touch with its cluster manager has just said that it leads. Pure.
+    pub fn hears_leader(&self, now: Instant) -> bool {
+        self.silence.is_none() && self.recent_answer(now).is_some_and(|answer| answer.is_leading && answer.has_manager)
+    }
+
+    /// Whether other nodes of this node's own cluster are known to lead. Pure.
+    pub fn do_others_serve(&self, now: Instant) -> bool {
+        self.others_served.is_some_and(|served| now < served + OTHERS_SERVE_FOR)
     }
 
     fn recent_answer(&self, now: Instant) -> Option<PeerAnswer> {
@@ -134,6 +161,15 @@ impl LeaderWatch {
         self.evidence().recent_answer(now).and_then(|answer| answer.leading_since).is_some_and(|since| now >= since + allowed)
     }
 
+    fn partition_reason(&self) -> &'static str {
+        let is_witnessed = |silence: Silence| Silence { own_lease: None, ..silence }.proofs(clock::now()).next().is_some();
+        if self.evidence().silence.is_some_and(is_witnessed) {
+            "it is unreachable from here, and the witness confirms that it still leads"
+        } else {
+            "it is unreachable from here, and still renews its leader lease"
+        }
+    }
+
     /// Runs a call to the leader, which has a timeout of its own. A leader that answers may take all of that.
     ///
     /// # Errors
@@ -143,7 +179,7 @@ impl LeaderWatch {
         let mut was_in_doubt = false;
         loop {
             match self.status() {
-                LeaderStatus::Partitioned => return Err("it is unreachable from here, and the witness confirms that it still leads"),
+                LeaderStatus::Partitioned => return Err(self.partition_reason()),
                 LeaderStatus::NotLeading | LeaderStatus::Suspect | LeaderStatus::Lost => was_in_doubt = true,
                 LeaderStatus::Leading => was_in_doubt = false,
                 LeaderStatus::Unknown => {}
@@ -173,8 +209,10 @@ mod tests {
             (900, 4_000, LeaderStatus::Lost),
         ] {
             let lease = Some(WitnessedLease { renewed: at(renewed), overdue: at(renewed + 2_250), is_in_sync: true });
-            let silence = Some(Silence { began, noticed: began, lacks_witness: false, lease });
-            assert_eq!(LeaderEvidence { answer: None, silence }.status(at(now)), expected, "{renewed} {now}");
+            for (lease, own_lease) in [(lease, None), (None, lease)] {
+                let silence = Some(Silence { began, noticed: began, lacks_witness: false, lease, own_lease });
+                assert_eq!(LeaderEvidence { silence, ..LeaderEvidence::default() }.status(at(now)), expected, "{renewed} {now}");
+            }
         }
     }
 }

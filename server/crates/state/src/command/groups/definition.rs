@@ -182,6 +182,8 @@ fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     group.replacements.clear();
     group.missing.clear();
     (group.metadata_serial, group.confirmed) = (0, None);
+    group.promoted_standby = None;
+    group.must_ask_standby = false;
     let rule = Arc::make_mut(&mut group.rule);
     (rule.name, rule.paused) = (Group::rule_name(&group.name), false);
     insert(state, group)

@@ -4,6 +4,7 @@ mod checks;
 mod confirm;
 mod definition;
 mod note_moment;
+mod note_standby;
 mod pause;
 mod promote;
 mod remove_pair;
@@ -15,6 +16,7 @@ mod write_aliases;
 pub use confirm::ConfirmMetadata;
 pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
 pub use note_moment::{NewMoment, NoteMoment};
+pub use note_standby::NoteStandby;
 pub use pause::{PauseGroup, ResumeGroup};
 pub use promote::{OpenedIndex, PromoteGroup};
 pub use remove_pair::RemovePair;
@@ -63,6 +65,8 @@ pub enum GroupCommand {
     KeepReplicated(Vec<IndexUuid>),
     /// A step of the removal of a pair.
     RemovePair(RemovePair),
+    /// Stores whether the standby was promoted. Needs feature level 13.
+    NoteStandby(NoteStandby),
 }
 
 impl GroupCommand {
@@ -81,6 +85,7 @@ impl GroupCommand {
                 command.apply(&mut changed, facts).map(|()| super::promotions::record_group(state, &mut changed, facts, command))
             }
             GroupCommand::RemovePair(command) => command.apply(&mut changed, facts),
+            GroupCommand::NoteStandby(command) => command.apply(&mut changed),
             GroupCommand::NoteMoment(command) => command.apply(&mut changed),
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),

@@ -1,0 +1,74 @@
+//! A leader without a witness that comes back after its standby has taken over.
+
+use super::operator::Operator;
+use super::{Clusters, GROUP, LIMIT, PROTECTION, wait_until_leading, write};
+use serde_json::json;
+use tandem_cluster_tests::process::{eventually, eventually_seen};
+
+/// Returns a pair whose leader is down, has a write that the standby lacks, and was replaced.
+fn after_failover() -> (Clusters, Operator) {
+    let mut clusters = Clusters::start(|_| ());
+    let operator = Operator::protecting(&clusters, "--async");
+    let Clusters { east, west, .. } = &mut clusters;
+    let has_copy = || west.json("GET", "/orders/_doc/1?preference=_local", None).is_ok_and(|(status, _)| status == 200);
+    eventually(LIMIT, "the standby has the first write", has_copy);
+
+    west.kill();
+    write(east, 201, "/orders/_doc/only-east");
+    east.kill();
+    west.restart();
+    operator.shell("tandem dr failover --dry-run --context west").says("east refuses writes once it has asked west");
+    operator.shell("tandem dr failover --accept-two-leaders --yes --context west").ends_with(0);
+    (clusters, operator)
+}
+
+#[test]
+fn a_former_leader_refuses_writes_from_its_start_and_rejoins_when_it_is_told() {
+    let (mut clusters, operator) = after_failover();
+    let Clusters { east, west, .. } = &mut clusters;
+    east.restart();
+    east.must(503, "GET", &format!("{GROUP}/_leader"), None);
+    write(east, 503, "/orders/_doc/late");
+    east.must(503, "PUT", "/other", None);
+
+    let status = || west.must(200, "GET", &format!("{PROTECTION}/_status"), None);
+    let counts_write = |status: &serde_json::Value| status["headline"].as_str().unwrap().contains("east has 1 write that west lacks");
+    let status = eventually_seen(LIMIT, "the status counts the write", status, counts_write);
+    assert_eq!(json!([status["state"], status["leader"]["name"]]), json!(["unprotected", "west"]));
+    east.must(200, "GET", "/orders/_doc/only-east?preference=_local", None);
+
+    operator.cure_at_a_cost("dr status --context west", "has replaced east", "lost");
+    write(east, 201, "/orders/_doc/forwarded");
+    west.must(200, "GET", "/orders/_doc/forwarded", None);
+}
+
+#[test]
+#[ignore = "ci"]
+fn the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair() {
+    let (mut clusters, operator) = after_failover();
+    let Clusters { east, west, .. } = &mut clusters;
+    east.restart();
+    operator.commands("dr status --context east", "has replaced east");
+
+    west.kill();
+    east.restart();
+    write(east, 503, "/orders/_doc/late?timeout=6s");
+
+    operator.shell("tandem dr remove --accept-data-loss --yes --context east").ends_with(0);
+    west.restart();
+    east.restart();
+    write(east, 201, "/orders/_doc/separate");
+    east.must(200, "GET", "/orders/_doc/only-east", None);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_leader_that_starts_without_its_standby_leads() {
+    let mut clusters = Clusters::start(|_| ());
+    Operator::protecting(&clusters, "--async");
+    let Clusters { east, west, .. } = &mut clusters;
+    west.kill();
+    east.restart();
+    write(east, 201, "/orders/_doc/2");
+    wait_until_leading(&east.client());
+}

@@ -1,0 +1,86 @@
+//! Lets a leader whose standby has fallen silent in a switchover keep the lead, by winning a later epoch.
+//!
+//! The standby may have been told to go ahead. A later epoch shows that it has not won, or that a quorum has replaced it since.
+
+use super::peer_condition::PeerConditions;
+use super::{background, commit};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_common::Result;
+use tandem_following::CcrServices;
+use tandem_state::lead::{Change, Phase, Seat};
+
+/// A standby calls at least once a second. This much silence is more than an election among its nodes.
+const SILENCE_MAX: Duration = Duration::from_secs(4);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// On the cluster manager, for each group: its last switchover with a silent standby, and the epoch when that was noticed.
+#[derive(Default)]
+struct SilentSince(Mutex<BTreeMap<String, (String, u64)>>);
+
+/// How far the lead is reclaimed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reclaim {
+    /// The other cluster is heard, or the group has no automatic failover.
+    NotDue,
+    Pending,
+    Won,
+}
+
+/// On the cluster manager: whether the other cluster of a group with automatic failover has stopped calling. One that this cluster manager
+/// has never heard counts as silent since `waited` ago.
+pub(crate) fn is_peer_silent(services: &CcrServices, seat: Seat<'_>, waited: Duration) -> bool {
+    let silence = services.memory::<PeerConditions>().silence(seat.record());
+    seat.record().is_automatic() && silence.unwrap_or(waited) >= SILENCE_MAX
+}
+
+/// Takes the next step towards a later epoch, if the standby of the switchover `id` is silent.
+///
+/// # Errors
+/// A change cannot be committed.
+#[tandem_common::boxed]
+pub(crate) async fn reclaim(services: &CcrServices, group: &str, id: &str, waited: Duration) -> Result<Reclaim> {
+    let state = services.cluster.state();
+    let Some(seat) = state.seat(group).filter(|seat| is_peer_silent(services, *seat, waited)) else { return Ok(Reclaim::NotDue) };
+    let record = seat.record();
+    if services.cluster.lead_left(seat).is_ok() && record.epoch > first_silent_epoch(services, seat, id) {
+        return Ok(Reclaim::Won);
+    }
+
+    let is_first_epoch = record.epoch == first_silent_epoch(services, seat, id);
+    let change = match record.phase {
+        // The contender stands by itself once the lease of a standby that had won has expired.
+        _ if !seat.is_holder() => None,
+        // It would leave the standby two leases to win first.
+        Phase::Released if !seat.lead.is_claimed => Some(Change::Claim(true)),
+        // A vote in a later epoch makes it stand again.
+        Phase::Open if is_first_epoch && seat.vote.epoch == record.epoch && !seat.lead.is_yielding => {
+            Some(Change::Promise(record.epoch + 1, seat.me.to_owned()))
+        }
+        _ => None,
+    };
+    if let Some(change) = change {
+        commit(services, &background(COMMIT_TIMEOUT), &record.id, change).await?;
+    }
+    Ok(Reclaim::Pending)
+}
+
+fn first_silent_epoch(services: &CcrServices, seat: Seat<'_>, id: &str) -> u64 {
+    let record = seat.record();
+    let mut noticed = services.memory::<SilentSince>().0.lock();
+    let (noticed_in, epoch) = noticed.entry(record.group.clone()).or_default();
+    if noticed_in != id {
+        id.clone_into(noticed_in);
+        *epoch = record.epoch;
+    }
+    *epoch
+}
+
+/// Drops the claim that a switchover may have left when its node died. It would let this cluster win an epoch and then promote nothing.
+#[tandem_common::boxed]
+pub(crate) async fn drop_claim(services: &CcrServices, group: &str) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(seat) = state.seat(group).filter(|seat| seat.lead.is_claimed && state.followed_group(group).is_ok()) else { return Ok(()) };
+    commit(services, &background(COMMIT_TIMEOUT), &seat.lead.id, Change::Claim(false)).await.map(drop)
+}
