@@ -573,3 +573,12 @@ pub(crate) struct Progress {
     /// The error that failed the shard.
     pub(crate) failed: Option<tandem_common::Error>,
 }
+
+impl Progress {
+    /// Checks the order of the checkpoints, in builds with debug assertions. Call it after each change of one.
+    pub(crate) fn assert_ordered(&self) {
+        debug_assert!(self.local <= self.written, "an operation is durable before it is written: {self:?}");
+        debug_assert!(self.global <= self.local, "an operation is committed that this copy lacks: {self:?}");
+        debug_assert!(self.global <= self.confirmed, "an operation is committed that an in-sync copy lacks: {self:?}");
+    }
+}

@@ -30,6 +30,7 @@ mod hidden;
 pub mod incarnation;
 mod index;
 pub mod index_names;
+mod invariants;
 pub mod known_remotes;
 pub mod last_readiness;
 pub mod lead;

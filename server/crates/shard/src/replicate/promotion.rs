@@ -124,6 +124,7 @@ impl Inner {
                 progress.confirmed = progress.confirmed.max(confirmed);
                 progress.global = progress.global.max(global);
                 progress.copied = copied;
+                progress.assert_ordered();
                 changed
             });
             (outcome, moved)

@@ -142,6 +142,7 @@ impl Inner {
                 self.progress.send_modify(|progress| {
                     progress.global = progress.global.max(global);
                     progress.confirmed = progress.confirmed.max(told);
+                    progress.assert_ordered();
                 });
             }
             let mut local_checkpoint = local;

@@ -73,6 +73,7 @@ impl Inner {
             progress.written = progress.written.min(last);
             progress.local = progress.local.min(last);
             progress.confirmed = progress.confirmed.min(last);
+            progress.assert_ordered();
         });
         Ok(())
     }

@@ -107,6 +107,7 @@ impl Inner {
                 }
                 progress.confirmed = progress.confirmed.max(confirmed);
             }
+            progress.assert_ordered();
         });
         if checkpoints.is_some() {
             self.wake_index();

@@ -315,7 +315,19 @@ impl Command {
     }
 
     /// Applies the command. On error, the state is unchanged.
+    ///
+    /// # Panics
+    /// With debug assertions, if the command breaks an invariant of the state.
     pub fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let before = cfg!(debug_assertions).then(|| crate::invariants::Before::of(state));
+        let outcome = self.apply_unchecked(state, facts);
+        if let Some(Err(broken)) = before.map(|before| before.check(state)) {
+            panic!("an invariant of the cluster state is broken: {broken}, after {self:?}");
+        }
+        outcome
+    }
+
+    fn apply_unchecked(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         self.check_standby(state)?;
         operations::refuse_fenced(state, self)?;
         migration_step::refuse_fenced(state, self)?;
