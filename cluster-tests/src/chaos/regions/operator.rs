@@ -193,13 +193,14 @@ impl<'a> Operator<'a> {
         statuses.join("; ")
     }
 
-    /// Returns the settings of the index and of the cluster in both candidates, without those that identify one copy of an index.
+    /// Returns the settings of the index and of the cluster in both candidates. Left out are those that identify one copy of an index, and
+    /// the one that [`Self::allow_alone`] gives each leader.
     pub(super) fn settings(self) -> Answer {
         let mut settings = json!({});
         for region in Region::CANDIDATES {
             let mut index = self.send(region, "GET", &format!("/{INDEX}/_settings?flat_settings=true"), None)?[INDEX]["settings"].take();
             if let Some(index) = index.as_object_mut() {
-                index.retain(|key, _| !key.ends_with(".uuid") && !key.ends_with(".creation_date"));
+                index.retain(|key, _| ![".uuid", ".creation_date", ".alone_after"].iter().any(|own| key.ends_with(own)));
                 index.sort_keys();
             }
             let cluster = self.send(region, "GET", "/_cluster/settings?flat_settings=true", None)?;
