@@ -6,7 +6,7 @@ use super::overload;
 use super::peer_condition::PeerConditions;
 use super::release::Resignation;
 use super::voting::Voters;
-use super::{Reports, background, calls, commit, situation, voting};
+use super::{Reports, background, calls, commit, reclaim, situation, voting};
 use crate::assessment::faults::{self, NodeConditions};
 use crate::assessment::fitness;
 use crate::{groups, node_condition, peers, synchronous};
@@ -64,6 +64,7 @@ struct Task<'a> {
     group: &'a str,
     id: &'a str,
     term: u64,
+    began: Instant,
     contender: Contender,
     situation: Situation,
     lag: Option<(Instant, Duration)>,
@@ -87,6 +88,7 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
         group,
         id,
         term,
+        began: clock::now(),
         contender: Contender::default(),
         situation: Situation::default(),
         lag: None,
@@ -178,6 +180,7 @@ impl<'a> Task<'a> {
         self.situation.own_fitness = self.own_fitness(record);
         self.situation.standby_fitness = services.memory::<PeerConditions>().fitness(record).map(|(fitness, _)| fitness);
         self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
+        self.situation.is_switchover_deserted = reclaim::is_switchover_deserted(services, seat, self.began.elapsed());
         self.free_since = self.situation.is_free.then(|| self.free_since.unwrap_or(now));
         let extra_wait = overload::extra_wait(services);
         self.situation.is_leader_busy = services.memory::<PeerConditions>().is_electing(record, ELECTION_WAIT + extra_wait)

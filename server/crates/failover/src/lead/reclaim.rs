@@ -35,6 +35,14 @@ pub(crate) fn is_peer_silent(services: &CcrServices, seat: Seat<'_>, waited: Dur
     seat.record().is_automatic() && silence.unwrap_or(waited) >= SILENCE_MAX
 }
 
+/// Whether the standby is silent, while a switchover to it stops the writes of this cluster.
+pub(super) fn is_switchover_deserted(services: &CcrServices, seat: Seat<'_>, waited: Duration) -> bool {
+    let (state, group) = (services.cluster.state(), seat.record().group.as_str());
+    let is_fenced =
+        state.operations.running().any(|operation| operation.is_fence() && operation.scope.group().is_some_and(|name| name == group));
+    is_fenced && state.followed_group(group).is_err() && is_peer_silent(services, seat, waited)
+}
+
 /// Takes the next step towards a later epoch, if the standby of the switchover `id` is silent.
 ///
 /// # Errors
@@ -49,19 +57,11 @@ pub(crate) async fn reclaim(services: &CcrServices, group: &str, id: &str, waite
     }
 
     let is_first_epoch = record.epoch == first_silent_epoch(services, seat, id);
-    let change = match record.phase {
-        // The contender stands by itself once the lease of a standby that had won has expired.
-        _ if !seat.is_holder() => None,
-        // It would leave the standby two leases to win first.
-        Phase::Released if !seat.lead.is_claimed => Some(Change::Claim(true)),
-        // A vote in a later epoch makes it stand again.
-        Phase::Open if is_first_epoch && seat.vote.epoch == record.epoch && !seat.lead.is_yielding => {
-            Some(Change::Promise(record.epoch + 1, seat.me.to_owned()))
-        }
-        _ => None,
-    };
-    if let Some(change) = change {
-        commit(services, &background(COMMIT_TIMEOUT), &record.id, change).await?;
+    // A vote in a later epoch makes a holder stand again. The contender stands by itself after a release, and once the lease of a standby
+    // that had won has expired.
+    let is_open = seat.is_holder() && record.phase == Phase::Open && !seat.lead.is_yielding;
+    if is_open && is_first_epoch && seat.vote.epoch == record.epoch {
+        commit(services, &background(COMMIT_TIMEOUT), &record.id, Change::Promise(record.epoch + 1, seat.me.to_owned())).await?;
     }
     Ok(Reclaim::Pending)
 }
@@ -75,12 +75,4 @@ fn first_silent_epoch(services: &CcrServices, seat: Seat<'_>, id: &str) -> u64 {
         *epoch = record.epoch;
     }
     *epoch
-}
-
-/// Drops the claim that a switchover may have left when its node died. It would let this cluster win an epoch and then promote nothing.
-#[tandem_common::boxed]
-pub(crate) async fn drop_claim(services: &CcrServices, group: &str) -> Result<()> {
-    let state = services.cluster.state();
-    let Some(seat) = state.seat(group).filter(|seat| seat.lead.is_claimed && state.followed_group(group).is_ok()) else { return Ok(()) };
-    commit(services, &background(COMMIT_TIMEOUT), &seat.lead.id, Change::Claim(false)).await.map(drop)
 }

@@ -16,11 +16,12 @@ use tandem_api::pair_operations::{FailoverRequest, PairOperation, SwitchoverRequ
 use tandem_api::problem::Remedy;
 use tandem_api::text::{counted, quoted};
 use tandem_common::units::format_time;
-use tandem_common::{Action, Context, Error, Result};
+use tandem_common::{Action, Context, Error, Result, wait_until};
 use tandem_following::CcrServices;
 use tandem_following::promote::PROMOTE;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
+use tandem_state::lead::Seat;
 use tandem_state::operations::{Kind, Outcome};
 
 /// How long a failover takes writes from a leader that answers.
@@ -34,6 +35,8 @@ const OUTLAST_FAILOVER: [&str; 8] =
     ["disk_full", "disk_slow", "disk_stalled", "disk_failing", "read_only", "not_covered", "metadata_differs", "preflight_failed"];
 /// How long one request waits for a switchover.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
+const FIRST_LEASE_TIMEOUT: Duration = Duration::from_secs(5);
+const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Promotes the standby.
 #[tandem_common::boxed]
@@ -250,7 +253,11 @@ async fn await_switchover(services: &CcrServices, context: &Context, group: &Gro
     }
     let state = services.cluster.state();
     let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
-    let leads = lead::leader(services, context, &group.name, None).refusal.is_none();
+    let has_lease = || lead::leader(services, context, &group.name, None).refusal.is_none();
+    // A takeover ends the operation before the voters have granted the first lease.
+    let has_taken_over = state.followed_group(&group.name).is_err() && state.seat(&group.name).is_some_and(Seat::is_holder);
+    let is_ended_by_takeover = has_taken_over && matches!(operation.outcome, Some(Outcome::Failed(_)));
+    let leads = has_lease() || (is_ended_by_takeover && wait_until(LEASE_POLL_INTERVAL, FIRST_LEASE_TIMEOUT, has_lease).await);
     let outcome = match &operation.outcome {
         Some(Outcome::Done) => response(&state, Done, format!("{here} leads, and {former} is its standby.")),
         // The former leader was lost on the way, which does not undo what the operator has asked for.

@@ -52,6 +52,8 @@ pub struct Situation {
     pub is_manager_leaving: bool,
     /// Whether the leader has just said that of itself, or may only be overloaded.
     pub is_leader_busy: bool,
+    /// Whether the other contender has fallen silent in a switchover to it.
+    pub is_switchover_deserted: bool,
 }
 
 /// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
@@ -332,7 +334,7 @@ impl Contender {
         let is_needed = match record.phase {
             _ if !seat.is_holder() => situation.is_free,
             // After a release, give the other contender time to win first.
-            Phase::Released => seat.lead.is_claimed || self.phase_lasts(record.terms.lease * 2, now),
+            Phase::Released => seat.lead.is_claimed || situation.is_switchover_deserted || self.phase_lasts(record.terms.lease * 2, now),
             // A voter that has voted in a failed election no longer grants leases in this epoch.
             _ => self.highest_epoch > record.epoch && !self.is_handing_over(),
         };
