@@ -232,7 +232,7 @@ impl ClusterService {
 
     /// Returns for how long this node may have been removed from its cluster without knowing it, so that its copies may lack writes.
     pub fn out_of_touch_for(&self) -> Option<Duration> {
-        self.lease.overdue_for(self.lateness.probe_allowance())
+        self.lease.overdue_for(self.lateness.probe_allowance() + self.slow_disk_allowance())
     }
 
     /// Returns the cluster manager, if one is known.

@@ -184,6 +184,9 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
         let shared = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
         let response = leader_position(services, state, entry, number, shared).await;
         let progress = services.follow_progress(&key).unwrap_or_default();
+        // Read before the wait below, in which a stream that is steadily behind would reach the position that the leader has named.
+        let (stats, known) = (shard.stats(), progress.get());
+
         // A stream that works tells of the same operations at about the same time.
         let has_heard_of = |checkpoint: i64| progress.get().leader_checkpoint.is_some_and(|heard| heard.0 >= checkpoint);
         let is_stream_current = match &response {
@@ -193,8 +196,6 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
             _ => true,
         };
 
-        let stats = shard.stats();
-        let known = progress.get();
         let follower_checkpoint = stats.confirmed();
         let last_heard = known.leader_checkpoint.map_or(-1, |checkpoint| checkpoint.0);
         let leader_checkpoint = response.as_ref().map_or(last_heard, |response| response.checkpoint).max(follower_checkpoint);

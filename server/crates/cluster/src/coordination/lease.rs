@@ -82,7 +82,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
             let pause = match clock::timeout(renew_timeout(&service), renew(&service)).await {
                 Some(Ok(())) => {
                     service.lease.extend(sent);
-                    RENEW_INTERVAL
+                    RENEW_INTERVAL.saturating_sub(sent.elapsed()).max(RETRY_INTERVAL)
                 }
                 Some(Err(error)) if error.is(ErrorKind::NotAMember) && was_member && service.is_member() => {
                     if join_again(&service).await.is_ok() { RETRY_INTERVAL } else { RENEW_INTERVAL }

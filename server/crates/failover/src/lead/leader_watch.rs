@@ -33,6 +33,8 @@ const OVERLOADED_GRACE: Duration = Duration::from_secs(3);
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
 /// After this long a call fails, and its connection is replaced.
 const CALL_TIMEOUT: Duration = Duration::from_secs(4);
+/// A node of the other cluster that lacks a cluster manager for this long is not just waiting for an election.
+const ELECTION_TIME: Duration = Duration::from_millis(2_500);
 
 /// What a cluster of a pair says to the other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,8 +106,10 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
         lacks_manager: is_out_of_touch(services),
         hears_caller_lead: services.leader_watch.evidence().hears_leader(clock::now()),
     };
+    // An earlier release does not send these two back, and would be answered at once, again and again.
+    let news = |view: PeerView| PeerView { lacks_manager: false, hears_caller_lead: false, ..view };
     let mut states = services.cluster.watch();
-    clock::timeout(PEER_HOLD, async { while Some(view()) == known && states.changed().await.is_ok() {} }).await;
+    clock::timeout(PEER_HOLD, async { while Some(news(view())) == known.map(news) && states.changed().await.is_ok() {} }).await;
     view()
 }
 
@@ -160,24 +164,30 @@ async fn watch(services: CcrServices) {
 
 #[tandem_common::boxed]
 async fn watch_peer(services: &CcrServices) {
-    let mut known = None;
+    let (mut known, mut lacks_manager_since) = (None, None);
     loop {
         let group = services.cluster.state().relaying_group().cloned();
         match group.filter(|group| !is_leading(services, &group.name) || is_out_of_touch(services)) {
-            Some(group) => known = poll_peer(services, &group, known).await,
+            Some(group) => known = poll_peer(services, &group, known, &mut lacks_manager_since).await,
             None => {
                 known = None;
                 *services.leader_watch.evidence() = LeaderEvidence::default();
             }
         }
         if known.is_none() {
+            lacks_manager_since = None;
             clock::sleep(clock::until_tick()).await;
         }
     }
 }
 
 /// Asks once, and records the answer or the silence.
-async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView>) -> Option<PeerView> {
+async fn poll_peer(
+    services: &CcrServices,
+    group: &Group,
+    known: Option<PeerView>,
+    lacks_manager_since: &mut Option<Instant>,
+) -> Option<PeerView> {
     let asked = clock::now();
     let record_silence = || {
         let noticed = clock::now();
@@ -185,7 +195,7 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
         let silence = Silence { began: noticed.min(asked + PEER_HOLD), noticed, lacks_witness, lease: None, own_lease: None };
         services.leader_watch.evidence().silence.get_or_insert(silence);
     };
-    let mut call = std::pin::pin!(ask_peer(services, group, known));
+    let mut call = std::pin::pin!(ask_peer(services, group, known, lacks_manager_since));
     let grace = if overload::extra_wait(services).is_zero() { GRACE } else { OVERLOADED_GRACE };
     let outcome = match clock::timeout(PEER_HOLD + grace, &mut call).await {
         Some(outcome) => outcome,
@@ -220,7 +230,12 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
 }
 
 #[tandem_common::boxed]
-async fn ask_peer(services: &CcrServices, group: &Group, known: Option<PeerView>) -> Result<PeerView> {
+async fn ask_peer(
+    services: &CcrServices,
+    group: &Group,
+    known: Option<PeerView>,
+    lacks_manager_since: &mut Option<Instant>,
+) -> Result<PeerView> {
     let remote = peers::connection_for(services, group, CALL_TIMEOUT).await?;
     if remote.told_level() < feature_level::PAIR_OPERATIONS {
         remote.greet().await?;
@@ -236,10 +251,12 @@ async fn ask_peer(services: &CcrServices, group: &Group, known: Option<PeerView>
     let call = if follows { Call::WatchLeader(group.name.clone(), known) } else { Call::WatchPeer(group.name.clone(), known) };
     let view: PeerView = calls::exchange(&remote, &call, CALL_TIMEOUT).await?;
 
-    // The rest of its cluster may be sound. The second answer in a row shows that this is more than an election.
+    // The rest of its cluster may be sound.
     if !view.lacks_manager {
+        *lacks_manager_since = None;
         remote.abandon_left_nodes();
-    } else if known.is_some_and(|known| known.lacks_manager) {
+    } else if lacks_manager_since.get_or_insert_with(clock::now).elapsed() >= ELECTION_TIME {
+        *lacks_manager_since = None;
         remote.turn_to_another_node().await;
     }
     Ok(view)
