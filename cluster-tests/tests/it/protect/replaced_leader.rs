@@ -3,28 +3,30 @@
 use super::operator::Operator;
 use super::{Clusters, GROUP, LIMIT, PROTECTION, wait_until_leading, write};
 use serde_json::json;
-use tandem_cluster_tests::process::{eventually, eventually_seen};
+use std::time::Duration;
+use tandem_cluster_tests::process::{TestNode, eventually, eventually_seen};
 
-/// Returns a pair whose leader is down, has a write that the standby lacks, and was replaced.
-fn after_failover() -> (Clusters, Operator) {
+/// Returns a pair whose leader is down, has a write that the standby lacks, and was replaced. `last` runs just before its end.
+fn after_failover(last: impl FnOnce(&TestNode)) -> (Clusters, Operator) {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;
-    let has_copy = || west.json("GET", "/orders/_doc/1?preference=_local", None).is_ok_and(|(status, _)| status == 200);
+    let has_copy = || west.client().json("GET", "/orders/_doc/1?preference=_local", None).is_ok_and(|(status, _)| status == 200);
     eventually(LIMIT, "the standby has the first write", has_copy);
 
     west.kill();
     write(east, 201, "/orders/_doc/only-east");
+    last(east);
     east.kill();
     west.restart();
-    operator.shell("tandem dr failover --dry-run --context west").says("east refuses writes once it has asked west");
+    operator.shell("tandem dr failover --dry-run --context west").says(&["east refuses writes once it has asked west"]);
     operator.shell("tandem dr failover --accept-two-leaders --yes --context west").ends_with(0);
     (clusters, operator)
 }
 
 #[test]
 fn a_former_leader_refuses_writes_from_its_start_and_rejoins_when_it_is_told() {
-    let (mut clusters, operator) = after_failover();
+    let (mut clusters, operator) = after_failover(|_| ());
     let Clusters { east, west, .. } = &mut clusters;
     east.restart();
     east.must(503, "GET", &format!("{GROUP}/_leader"), None);
@@ -45,7 +47,7 @@ fn a_former_leader_refuses_writes_from_its_start_and_rejoins_when_it_is_told() {
 #[test]
 #[ignore = "ci"]
 fn the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair() {
-    let (mut clusters, operator) = after_failover();
+    let (mut clusters, operator) = after_failover(|_| ());
     let Clusters { east, west, .. } = &mut clusters;
     east.restart();
     operator.commands("dr status --context east", "has replaced east");
@@ -59,6 +61,23 @@ fn the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair()
     east.restart();
     write(east, 201, "/orders/_doc/separate");
     east.must(200, "GET", "/orders/_doc/only-east", None);
+}
+
+#[test]
+#[ignore = "ci"]
+fn no_lifecycle_policy_deletes_what_only_a_former_leader_has() {
+    let (mut clusters, operator) = after_failover(|east| {
+        let policy = json!({"description": "", "default_state": "gone", "states": [{"name": "gone", "actions": [{"delete": {}}]}]});
+        east.must(201, "PUT", "/_plugins/_ism/policies/p", Some(&json!({"policy": policy})));
+        east.must(200, "POST", "/_plugins/_ism/add/orders", Some(&json!({"policy_id": "p"})));
+    });
+    let east = &mut clusters.east;
+    east.configure(["plugins.index_state_management.check_interval=100ms".to_owned()]);
+    east.restart();
+    operator.commands("dr status --context east", "has replaced east");
+
+    std::thread::sleep(Duration::from_secs(3));
+    east.must(200, "GET", "/orders/_doc/only-east?preference=_local", None);
 }
 
 #[test]

@@ -133,7 +133,22 @@ impl ClusterService {
         // The entry that raised the feature level may not be applied yet.
         self.raft.confirm_leadership().await?;
         let is_new = self.state().feature_level >= feature_level::INCARNATIONS && !self.is_member();
-        Ok(is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied }))
+        let is_restart_of_one = is_new && self.state().group_that_asks_standby().is_some() && self.have_all_others_kept_running().await;
+        Ok(is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied, is_restart_of_one }))
+    }
+
+    /// Whether there are other members, and each is still the process that has joined.
+    async fn have_all_others_kept_running(&self) -> bool {
+        let state = self.state();
+        let others = state.nodes.values().filter(|member| member.id != self.node.id);
+        let running = tandem_common::join_all(others.map(|member| self.still_runs(member))).await;
+        !running.is_empty() && running.iter().all(|runs| *runs)
+    }
+
+    async fn still_runs(&self, member: &DiscoveryNode) -> bool {
+        let Ok(node) = to_bytes(&*self.node) else { return false };
+        let response = self.peers.discover(&member.transport_address, wire::DiscoverRequest { node }, ORIGINAL_LIMIT).await;
+        response.and_then(|response| read_node(&response.node)).is_ok_and(|node| node.session == member.session)
     }
 
     /// Returns the address of a member that has the node id of `caller` and still runs.
@@ -141,9 +156,7 @@ impl ClusterService {
         let state = self.state();
         let is_other = |member: &&DiscoveryNode| member.session != caller.session && member.transport_address != caller.transport_address;
         let member = state.nodes.get(&caller.id).filter(|_| caller.id != self.node.id && self.is_member()).filter(is_other)?;
-        let request = wire::DiscoverRequest { node: to_bytes(&*self.node).ok()? };
-        let response = self.peers.discover(&member.transport_address, request, ORIGINAL_LIMIT).await.ok()?;
-        (read_node(&response.node).ok()?.session == member.session).then(|| member.transport_address.clone())
+        self.still_runs(member).await.then(|| member.transport_address.clone())
     }
 
     /// Waits until `counts` says that the confirmations of a follower's incarnation count.

@@ -33,6 +33,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 const NODE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Each node of a standby calls twice a second, and a few times a second while it cannot connect.
 const STANDBY_SILENCE: Duration = Duration::from_millis(2_500);
+/// The same once a clone is known, whose answers would turn any gap in the calls into a replacement.
+const SILENCE_BESIDE_CLONE: Duration = Duration::from_secs(60);
 /// A call that arrives this long after the answer was not sent before the promotion, nor by a node that had yet to hear of it.
 const IN_FLIGHT_MARGIN: Duration = Duration::from_secs(2);
 
@@ -76,10 +78,12 @@ struct Inquiry<'a> {
     began: Instant,
     /// Since when the answers have said that the standby was promoted.
     promoted_since: Option<Instant>,
+    /// The last answer while writes are held.
+    view_during_hold: Option<GroupView>,
 }
 
 async fn keep_asking(services: CcrServices) {
-    let mut inquiry = Inquiry { services: &services, began: clock::now(), promoted_since: None };
+    let mut inquiry = Inquiry { services: &services, began: clock::now(), promoted_since: None, view_during_hold: None };
     loop {
         let state = services.cluster.state();
         let Some(group) = state.group_that_asks_standby() else { return };
@@ -106,13 +110,16 @@ impl Inquiry<'_> {
         let hold_left = (self.began + HOLD_TIMEOUT).saturating_duration_since(clock::now());
         let limit = if group.must_ask_standby() { hold_left } else { CALL_TIMEOUT };
         let view = clock::timeout(limit, describe(self.services, group)).await.and_then(Result::ok);
+        // A call that fails at the end of the hold does not take back what the standby has said a moment ago.
+        let view = view.or(self.view_during_hold.take());
+        self.view_during_hold = view.clone().filter(|_| group.must_ask_standby());
         let is_promoted = view.as_ref().is_some_and(|view| verdict::is_promoted(state, group, view));
         if view.is_some() {
             self.promoted_since = is_promoted.then(|| self.promoted_since.unwrap_or_else(clock::now));
         }
 
         let is_hold_over = clock::now() >= self.began + HOLD_TIMEOUT;
-        let calls = if is_promoted { self.standby_calls(state).await } else { StandbyCalls::Ended };
+        let calls = if is_promoted { self.standby_calls(state, group).await } else { StandbyCalls::Ended };
         match verdict::decide(state, group, view.as_ref(), calls, is_hold_over) {
             Verdict::Store(promoted) => self.store(state, group, promoted).await.map(|()| URGENT_INTERVAL),
             Verdict::AskAgain => Ok(URGENT_INTERVAL),
@@ -121,14 +128,18 @@ impl Inquiry<'_> {
     }
 
     /// Asks all nodes, since the standby may call any of them.
-    async fn standby_calls(&self, state: &ClusterState) -> StandbyCalls {
+    async fn standby_calls(&self, state: &ClusterState, group: &Group) -> StandbyCalls {
         let context = Context::background(ACTION);
         let asked = clock::now();
         let ages = state.nodes.keys().map(|node| ask(self.services, &context, node, GetLastCallAge, NODE_TIMEOUT));
-        let age = tandem_common::join_all(ages).await.into_iter().flatten().flatten().min();
-        let last_call = age.and_then(|age| asked.checked_sub(age));
+        let ages = tandem_common::join_all(ages).await;
+        let last_call = ages.iter().flatten().flatten().min().and_then(|age| asked.checked_sub(*age));
 
-        if asked >= last_call.map_or(self.began, |last| last.max(self.began)) + STANDBY_SILENCE {
+        // After a start of the cluster, a member that does not answer is not back yet. Otherwise it may be the one that is called.
+        let is_complete = group.must_ask_standby() || ages.iter().all(Result::is_ok);
+        let is_beside_clone = group.promoted_standby() == Some(PromotedStandby::Clone) && !group.must_ask_standby();
+        let silence = if is_beside_clone { SILENCE_BESIDE_CLONE } else { STANDBY_SILENCE };
+        if is_complete && asked >= last_call.map_or(self.began, |last| last.max(self.began)) + silence {
             StandbyCalls::Ended
         } else if last_call.zip(self.promoted_since).is_some_and(|(last, promoted)| last > promoted + IN_FLIGHT_MARGIN) {
             StandbyCalls::GoOn

@@ -86,9 +86,12 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// The policies of a standby's members run on its leader, and that of a restored index waits until it is whole.
+/// The policies of a standby's members run on its leader, and that of a restored index waits until it is whole. A leader that was replaced
+/// runs none, since it may have the only copy of some writes.
 pub(super) fn runs_policy(state: &ClusterState, index: &IndexMetadata) -> bool {
-    !state.is_standby_member(&index.name) && !matches!(index.origin, IndexOrigin::Snapshot(_))
+    !state.is_standby_member(&index.name)
+        && !matches!(index.origin, IndexOrigin::Snapshot(_))
+        && state.check_not_replaced(&index.name).is_ok()
 }
 
 impl Turn<'_> {

@@ -36,6 +36,9 @@ pub struct NewIncarnation {
     pub id: u64,
     /// Whether the data folder of the cluster manager is a copy.
     pub is_copied: bool,
+    /// Whether all other members have kept running.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restart_of_one: bool,
 }
 
 /// A node's process has become unreachable.
@@ -97,7 +100,8 @@ impl NodeJoined {
     }
 
     fn begin_incarnation(&self, state: &mut ClusterState) {
-        let first = state.incarnations.is_empty().then_some(NewIncarnation { id: self.node.session.0, is_copied: false });
+        let first =
+            state.incarnations.is_empty().then_some(NewIncarnation { id: self.node.session.0, is_copied: false, is_restart_of_one: false });
         let Some(new) = self.incarnation.or(first) else { return };
         let ended = state.incarnations.current();
         let incarnations = Arc::make_mut(&mut state.incarnations);
@@ -106,7 +110,7 @@ impl NodeJoined {
             incarnations.copied = incarnations.current().number;
         }
 
-        if incarnations.current() != ended {
+        if incarnations.current() != ended && !new.is_restart_of_one {
             state.ask_standby_after_start();
         }
     }
