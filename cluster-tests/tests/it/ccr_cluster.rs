@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
-use tandem_cluster_tests::process::{TestNode, assert_same, eventually, stop_following};
+use tandem_cluster_tests::process::{TestNode, assert_same, eventually, follow, stop_following};
 use tandem_cluster_tests::varied::varied;
 
 /// How often a node is killed.
@@ -149,6 +149,31 @@ fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_wr
         }
         follower.any().must(200, "DELETE", "/w", None);
         leader.any().must(200, "DELETE", "/w", None);
+    }
+}
+
+#[test]
+#[ignore = "ci"]
+fn replicas_that_recover_while_their_follower_is_promoted_start() {
+    let leader = TestCluster::start(NODE, "recovering-east", 1);
+    let follower = TestCluster::start(NODE, "recovering-west", 2);
+    let (east, west) = (leader.any(), follower.any());
+    let limit = json!({"persistent": {"cluster.routing.allocation.node_concurrent_recoveries": 8}});
+    west.must(200, "PUT", "/_cluster/settings", Some(&limit));
+
+    // The promotion must fall between a replica's catching up and its report, so each round begins it a little later.
+    for round in 0..10 {
+        east.must(200, "PUT", "/w", Some(&json!({"settings": {"number_of_shards": 6, "number_of_replicas": 0}})));
+        follow(east, west, "w", "w");
+        await_caught_up(east, west);
+        west.must(200, "PUT", "/_plugins/_replication/w/_update", Some(&json!({"settings": {"index.number_of_replicas": 1}})));
+        std::thread::sleep(Duration::from_millis(round * 15));
+        stop_following(west, "w");
+
+        let health = west.must(200, "GET", "/_cluster/health/w?wait_for_status=green&wait_for_active_shards=12&timeout=25s", None);
+        assert_eq!(health["active_shards"], 12);
+        west.must(200, "DELETE", "/w", None);
+        east.must(200, "DELETE", "/w", None);
     }
 }
 

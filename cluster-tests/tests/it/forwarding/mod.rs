@@ -8,6 +8,7 @@ use crate::NODE;
 use crate::compression::{carried, load};
 use serde_json::{Value, json};
 use std::time::Duration;
+use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::{TestNode, eventually};
 use tandem_cluster_tests::varied::varied;
 
@@ -122,6 +123,40 @@ fn a_write_waits_for_a_promotion_and_succeeds_at_the_same_address() {
     follow_group(&east, &Value::Null);
     east.must(201, "PUT", "/shop-orders/_doc/5", Some(&document));
     west.must(200, "GET", "/shop-orders/_doc/5", None);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_bulk_that_is_sent_again_does_not_undo_its_own_delete() {
+    let (mut east, west) = east_and_west(&Value::Null);
+    allow_forwarder(&east, "west");
+    east.must(200, "PUT", "/shop-orders/_settings", Some(&json!({"refresh_interval": -1})));
+    east.must(201, "PUT", "/shop-orders/_doc/1", Some(&json!({})));
+
+    // The leader holds its response for a refresh, and dies with it. The refused create has left no record.
+    let bulk = Request {
+        method: "POST".into(),
+        target: "/shop-orders/_bulk?refresh=wait_for".into(),
+        headers: vec![("Content-Type".into(), "application/x-ndjson".into())],
+        body: Some(b"{\"create\":{\"_id\":\"1\"}}\n{}\n{\"delete\":{\"_id\":\"1\"}}\n".to_vec()),
+        chunked: false,
+    };
+    let client = west.client();
+    let sending = std::thread::spawn(move || client.send(&bulk).unwrap());
+    eventually(LIMIT, "the delete is durable", || {
+        let stats = east.must(200, "GET", "/shop-orders/_stats?level=shards", None);
+        stats["indices"]["shop-orders"]["shards"].as_object().unwrap().values().any(|copies| copies[0]["seq_no"]["global_checkpoint"] == 1)
+    });
+    assert!(!sending.is_finished());
+    east.kill();
+    east.restart();
+    eventually(LIMIT, "the bulk is answered", || {
+        east.client().json("POST", "/shop-orders/_refresh", None).is_ok() && sending.is_finished()
+    });
+
+    let answer: Value = serde_json::from_slice(&sending.join().unwrap().body).unwrap();
+    assert_eq!(json!([answer["items"][0]["create"]["status"], answer["items"][1]["delete"]["status"]]), json!([409, 200]), "{answer}");
+    east.must(404, "GET", "/shop-orders/_doc/1", None);
 }
 
 #[test]
