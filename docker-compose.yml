@@ -5,7 +5,8 @@
 #   docker-compose exec leader-1 /tandem req GET /_cat/nodes
 #   docker-compose down -v
 #
-# Volumes that an open cluster has used stay open until they are started with USED_VOLUMES=secure. See docs/start/containers.md.
+# Volumes that an open cluster has used stay open until they are started with USED_VOLUMES=secure.
+# See docs/reference/deployment/containers.md.
 version: "3.7"
 
 x-confined: &confined

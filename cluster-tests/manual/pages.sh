@@ -109,7 +109,7 @@ case $PAGE in
     # After the rollback, the reader repeats the copy and the cutover.
     before() { [[ $block != *finish* ]] || { tandem migrate start --wait && tandem migrate cutover --yes; }; }
     ;;
-  docs/replication/push.md | docs/replication/rest-leaders.md)
+  docs/reference/replication/push.md | docs/reference/replication/rest-leaders.md)
     cluster old 9210
     for index in logs orders; do "$BINARY" req PUT "/$index/_doc/1" --body '{}' --url "$FOLLOWER"; done
     start -E cluster.remote.old.mode=rest -E "cluster.remote.old.url=http://$FOLLOWER"
@@ -118,12 +118,12 @@ case $PAGE in
     secured
     request PUT /orders/_doc/1 '{}'
     ;;
-  docs/data/analysis-files.md)
+  docs/reference/data/analysis-files.md)
     mkdir -p config/analysis
     echo "tv, television" > config/analysis/synonyms.txt
     start
     ;;
-  docs/data/reindex.md)
+  docs/reference/data/reindex.md)
     cluster old 9210
     "$BINARY" req PUT '/logs/_doc/9?refresh' --body '{}' --url "$FOLLOWER"
     start -E "reindex.remote.allowlist=$FOLLOWER"
@@ -156,7 +156,7 @@ case $PAGE in
     secured
     values[/var/lib/tandem]=data
     ;;
-  docs/security/tls.md)
+  docs/reference/security/tls-configuration.md)
     hosts east-1 west-1
     export OPENSEARCH_INITIAL_ADMIN_PASSWORD=blue-Tulip-47-river TANDEM_PASSWORD=blue-Tulip-47-river
     for name in east west; do cluster "$name" 9200 -E "network.host=$name-1"; done
@@ -173,7 +173,7 @@ case $PAGE in
     values['-----BEGIN CERTIFICATE-----\n...']=$(awk '{ printf "%s\\n", $0 }' west/tls/ca.pem)
     request PUT /_plugins/_security/api/roles/follow_logs '{}'
     ;;
-  docs/security/users.md)
+  docs/reference/security/security-api.md)
     secured
     echo blue-Tulip-47-river > password.txt
     before() {
@@ -186,15 +186,15 @@ case $PAGE in
       start -E plugins.security.authcz.admin_dn=CN=admin,OU=client,O=Tandem
     }
     ;;
-  docs/security/sign-in.md)
+  docs/reference/security/sign-in.md)
     secured
     # The node fetches the provider's keys at once, and must not leave the machine for that.
     export ISSUER=https://$LEADER/realms/staff
     ;;
-  docs/operate/dashboards.md | docs/security/*)
+  docs/reference/operations/dashboards.md | docs/reference/security/*)
     secured
     ;;
-  docs/search/aggregations.md | docs/operate/logs.md | docs/search/README.md | docs/search/*)
+  docs/reference/search/aggregations.md | docs/reference/operations/logs.md | docs/reference/search/README.md | docs/reference/search/*)
     start
     examples
     ;;

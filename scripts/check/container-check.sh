@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests a single container of the image from scripts/release/image.sh, in each way that docs/start/containers.md describes.
+# Tests a single container of the image from scripts/release/image.sh, in each way that docs/reference/deployment/containers.md describes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
@@ -24,7 +24,7 @@ write() { call_node dist/tandem "$url" PUT /kept/_doc/1 '{}' --expect "$1" --qui
 runs_as() { [[ $(docker top "$name" -o uid,pid | awk 'NR == 2 { print $1 }') == "$1" ]] || die "the node does not run as $1"; }
 
 start tandem:latest
-documented=$(grep -m 1 '^docker run' docs/start/containers.md)
+documented=$(grep -m 1 '^docker run' docs/reference/deployment/containers.md)
 [[ $(docker logs "$name" 2>&1) == *"$documented"* ]] || die "the log does not advise: $documented"
 
 # A volume that root has written, as earlier images did.

@@ -26,9 +26,9 @@ PAGE_SECONDS = 180
 LEFT_OUT = {
     "docs/guide/install.md": "scripts/check/package-check.sh",
     "docs/guide/kubernetes.md": "scripts/check/kubernetes.sh",
-    "docs/start/containers.md": "scripts/check/compose-check.sh",
-    "docs/start/kubernetes.md": "scripts/check/kubernetes.sh",
-    "docs/start/packages.md": "scripts/check/package-check.sh",
+    "docs/reference/deployment/containers.md": "scripts/check/compose-check.sh",
+    "docs/reference/deployment/helm-chart.md": "scripts/check/kubernetes.sh",
+    "docs/reference/deployment/packages.md": "scripts/check/package-check.sh",
     "docs/internals/testing.md": "scripts/check.sh",
 }
 
@@ -49,7 +49,7 @@ def commands(page):
             yield text
         elif REQUEST.match(text):
             yield requests(text)
-        elif language == "json" and page.startswith("docs/search/"):
+        elif language == "json" and page.startswith("docs/reference/search/"):
             yield f"request POST /example/_search {shlex.quote(text)}\n"
 
 

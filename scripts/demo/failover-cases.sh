@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# The cases of docs/replication/failover.md that use replication groups. failover-demo.sh --groups runs this once both clusters are up.
+# The cases of docs/reference/replication/failover.md that use replication groups.
+# failover-demo.sh --groups runs this once both clusters are up.
 
 groups=/_plugins/_replication/_group
 # The longest that applications may have to wait when a region dies.

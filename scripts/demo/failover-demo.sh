@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The runbook of docs/replication/failover.md from the disaster to the failback, on two clusters of three nodes each.
+# The runbook of docs/reference/replication/failover.md from the disaster to the failback, on two clusters of three nodes each.
 #
 #   scripts/demo/failover-demo.sh [--binary FILE] [--compose | --groups]
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the dictionaries of the analysis plugins (docs/data/languages.md). Those that the folder has already are left alone.
+# Installs the dictionaries of the analysis plugins (docs/reference/data/languages.md). Those that the folder has already are left alone.
 #
 #   scripts/release/dictionaries.sh [FOLDER [NAME...]]      default: dist/dictionaries, and ipadic, ko-dic, jieba, beider-morse and smartcn
 #

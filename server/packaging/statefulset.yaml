@@ -1,4 +1,5 @@
-# A secured cluster of three nodes. It needs two secrets and an image that the Kubernetes nodes can pull: see docs/start/kubernetes.md.
+# A secured cluster of three nodes. It needs two secrets and an image that the Kubernetes nodes can pull:
+# see docs/reference/deployment/helm-chart.md.
 # Below these two lines is the output of `helm template tandem server/packaging/helm/tandem`.
 ---
 # Source: tandem/templates/disruption-budget.yaml

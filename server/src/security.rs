@@ -146,8 +146,8 @@ fn stay_open(config: &Config, folder: &Folder, facts: Facts) -> Result<()> {
         folder.forget_dual_mode()?;
     } else if facts.is_exposed && !config.insecure {
         log::warn!(
-            "this node is open, as its volume was before: whoever reaches it may do everything. docs/start/containers.md says how to \
-             secure it"
+            "this node is open, as its volume was before: whoever reaches it may do everything. docs/reference/deployment/containers.md \
+             says how to secure it"
         );
     }
     Ok(())
@@ -209,7 +209,8 @@ async fn authority(
         }
         (false, _) => format!(
             "this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure. The first of \
-             [cluster.initial_cluster_manager_nodes] makes the certificates of a new cluster. For Compose, see docs/start/containers.md"
+             [cluster.initial_cluster_manager_nodes] makes the certificates of a new cluster. For Compose, see \
+             docs/reference/deployment/containers.md"
         ),
     };
     Err(Error::IllegalState { reason })

@@ -39,6 +39,6 @@ fn threads_do_not_grow_with_the_number_of_shards() {
     let os = node.must(200, "GET", "/_nodes/os", None)["nodes"].as_object().unwrap().values().next().unwrap()["os"].clone();
     assert_eq!(os["allocated_processors"], 3);
     assert_eq!(os["available_processors"], std::thread::available_parallelism().unwrap().get());
-    // The figure of docs/operate/cluster.md, and some threads that are ending.
+    // The figure of docs/reference/operations/discovery-and-zones.md, and some threads that are ending.
     assert!(most <= 34 + 10 * 3 + 6, "{most} threads");
 }

@@ -1,4 +1,4 @@
-# The values with which OpenSearch's own chart starts Tandem's image: see docs/start/kubernetes.md.
+# The values with which OpenSearch's own chart starts Tandem's image: see docs/reference/deployment/helm-chart.md.
 image:
   repository: tandem
   tag: "0.13.0"

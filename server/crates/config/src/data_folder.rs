@@ -49,7 +49,7 @@ pub fn refuse_foreign(data: &Path) -> Result<()> {
     Err(Error::Settings {
         reason: format!(
             "[{}] holds the data of OpenSearch, which Tandem neither reads nor changes. Mount an empty volume there or set [path.data] to \
-             another folder, then copy the indices with _reindex: see docs/start/coming-from-opensearch.md",
+             another folder, then copy the indices with _reindex: see docs/reference/migration/migrate-command.md",
             data.display()
         ),
     })

@@ -266,9 +266,9 @@ impl<'a> Loader<'a> {
         let of_image = self.image.as_ref().filter(|_| !is_above_file).map(|image| image.data(first.as_deref()).display().to_string());
         let Some(chosen) = former.or(of_image).or(first).filter(|chosen| Some(chosen) != paths.as_ref()) else { return };
         if let Some(paths) = paths {
-            self.config
-                .warnings
-                .push(format!("the data folder is [{chosen}], although [{DATA_PATH}] is [{paths}]: see docs/start/configuration.md"));
+            self.config.warnings.push(format!(
+                "the data folder is [{chosen}], although [{DATA_PATH}] is [{paths}]: see docs/reference/deployment/configuration.md"
+            ));
         } else if let Some(unused) = self.image.as_ref().and_then(Image::mounted_data).filter(|mounted| mounted != Path::new(&chosen)) {
             self.config.warnings.push(format!("[{}] is not used, because this node's data is in [{chosen}]", unused.display()));
         }

@@ -264,7 +264,7 @@ pub struct VotingExclusion {
     pub node_name: String,
 }
 
-/// The feature level of this build. `docs/operate/upgrades.md` lists what waits for it.
+/// The feature level of this build. `docs/reference/deployment/upgrades.md` lists what waits for it.
 pub const FEATURE_LEVEL: u32 = 13;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.

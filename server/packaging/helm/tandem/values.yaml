@@ -1,4 +1,4 @@
-# docs/start/kubernetes.md explains these values.
+# docs/reference/deployment/helm-chart.md explains these values.
 
 # `region` is a cluster with data. `witness` is one node that only votes on failover.
 role: region

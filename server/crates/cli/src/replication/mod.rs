@@ -1,4 +1,4 @@
-//! `tandem replication`: manages followers, and automates the runbook of docs/replication/failover.md.
+//! `tandem replication`: manages followers, and automates the runbook of docs/reference/replication/failover.md.
 
 mod change;
 mod define;
