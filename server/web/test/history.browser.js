@@ -71,7 +71,7 @@ async function refusals(page) {
   await call(page, "PUT", "/_plugins/_security/api/internalusers/vera", { password: PASSWORD, opendistro_security_roles: ["visitor"] });
   await signIn(page, "history", "vera", PASSWORD);
   await page.getByRole("alert").getByText("cluster:monitor/nodes/history").waitFor();
-  await page.getByRole("link", { name: "Slow queries" }).click();
+  await page.getByRole("link", { name: "Slow queries", exact: true }).click();
   await page.getByRole("alert").getByText("cluster:admin/opensearch/insights/top_queries").waitFor();
   await checkLooks(page, "queries-refused");
 }

@@ -77,7 +77,8 @@ browserTest("an index shows the state of its follower, and one button fails all 
   await rowOf(page, "orders").getByText("Paused", { exact: true }).waitFor();
   await west.post(`${API}/orders/_resume`, {});
 
-  await page.getByRole("link", { name: "Replication" }).click();
+  await page.getByRole("link", { name: "Status", exact: true }).click();
+  await page.getByRole("link", { name: "Replication", exact: true }).click();
   await page.getByRole("button", { name: "Pause orders" }).waitFor();
   await west.post(`${API}/_promote`, { indices: ["orders"] });
   await west.post(`${API}/_group/shop/_promote`, {});

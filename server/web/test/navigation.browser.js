@@ -18,3 +18,27 @@ browserTest(
     await page.getByText("Security is off").waitFor();
   },
 );
+
+browserTest("each page opens at its address, under one of seven tabs", async (/** @type {import("playwright-core").Page} */ page) => {
+  const tabs = {
+    Status: { status: "Overview", replication: "Replication", doctor: "Doctor" },
+    Cluster: { cluster: "Overview", history: "History", queries: "Slow queries" },
+    Indices: { indices: "Overview", load: "Load", migrate: "Migrate" },
+    Search: { search: "" },
+    "Dev Tools": { devtools: "" },
+    Backup: { archive: "Archive", snapshots: "Snapshots" },
+    Security: { security: "" },
+  };
+  await open(page, "status");
+  assert.deepEqual(await page.locator(".pages a").allInnerTexts(), Object.keys(tabs));
+  for (const [tab, pages] of Object.entries(tabs)) {
+    for (const [route, title] of Object.entries(pages)) {
+      await open(page, route);
+      await page.locator(".pages [aria-current]").getByText(tab).waitFor();
+      const current = page.getByRole("navigation", { name: `Pages of ${tab}` }).locator("[aria-current]");
+      if (title) await current.getByText(title).waitFor();
+    }
+  }
+  await page.keyboard.press("5");
+  await page.waitForURL(/#\/archive$/);
+});

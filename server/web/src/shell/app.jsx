@@ -8,34 +8,19 @@ import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hook
 import { useKeys } from "../lib/hooks.js";
 import { useObserved } from "../lib/live.js";
 import { href, navigate, useRoute } from "../lib/router.js";
-import { Button, Empty, ErrorNote, Icon, Note, Toasts } from "../ui/index.js";
+import { Button, Empty, ErrorNote, Icon, Note, Tabs, Toasts } from "../ui/index.js";
 import { ClustersDialog } from "./clusters-dialog.jsx";
 import { conditionOf } from "./fleet.js";
-import { DIGIT_KEYS, Help } from "./help.jsx";
+import { Help } from "./help.jsx";
 import { openingOf } from "./opening.js";
 import { SignInPanel } from "./sign-in.jsx";
 import { toggleTheme } from "./theme.js";
 
-const ICONS = {
-  status: "shield",
-  replication: "replicate",
-  cluster: "grid",
-  search: "search",
-  devtools: "terminal",
-  load: "upload",
-  migrate: "arrow",
-  indices: "stack",
-  doctor: "pulse",
-  archive: "clock",
-  snapshots: "save",
-  security: "lock",
-  history: "chart",
-  queries: "hourglass",
-};
 /** Stands in until it is known which page the console opens on. */
 const UNDECIDED = { id: "", title: "Console", showsAllClusters: true, Page: () => <Empty title="Connecting…" /> };
 
-export function App({ fleet, pages }) {
+export function App({ fleet, sections }) {
+  const pages = sections.flatMap((section) => section.pages);
   useObserved(fleet);
   const { page: id, params } = useRoute();
   // It is decided once, so that the page does not change under the user when another cluster appears.
@@ -45,6 +30,7 @@ export function App({ fleet, pages }) {
   opening.current ??= openingOf(fleet);
   const start = isPaired === false ? opening.current : "status";
   const page = pages.find((page) => page.id === id || page.formerId === id) ?? pages.find((page) => page.id === start) ?? UNDECIDED;
+  const section = sections.find((section) => section.pages.includes(page));
   const cluster = page.showsAllClusters ? fleet.home : fleet.find(params.cluster);
   const clusters = fleet.clusters.toSorted((a, b) => a.title.localeCompare(b.title));
   const [dialog, setDialog] = useState(params.clusters ? "clusters" : null);
@@ -56,7 +42,7 @@ export function App({ fleet, pages }) {
     main.current.focus({ preventScroll: true });
   };
   useKeys({
-    ...Object.fromEntries(pages.slice(0, DIGIT_KEYS).map((page, i) => [i, () => go(href(page.id))])),
+    ...Object.fromEntries(sections.map(({ pages }, i) => [i, () => go(href(pages[0].id))])),
     c: () => go(linkTo(clusters[(clusters.indexOf(cluster) + 1) % clusters.length])),
     t: toggleTheme,
     "?": () => setDialog("help"),
@@ -103,14 +89,9 @@ export function App({ fleet, pages }) {
           <Button kind="quiet" icon="help" label="Keyboard shortcuts" class="wide-only" onClick={() => setDialog("help")} />
         </div>
         <nav class="pages" aria-label="Pages">
-          {pages.map((other, i) => (
-            <a
-              key={other.id}
-              href={href(other.id)}
-              aria-current={other === page ? "page" : undefined}
-              aria-keyshortcuts={i < DIGIT_KEYS ? `${i}` : undefined}
-            >
-              <Icon name={ICONS[other.id]} />
+          {sections.map((other, i) => (
+            <a key={other.title} href={href(other.pages[0].id)} aria-current={other === section || undefined} aria-keyshortcuts={`${i}`}>
+              <Icon name={other.icon} />
               {other.title}
             </a>
           ))}
@@ -118,12 +99,13 @@ export function App({ fleet, pages }) {
       </header>
       <main ref={main} tabIndex={-1} class={page.fill ? "fill" : ""}>
         <h1 class="sr-only">{page.title}</h1>
+        {section?.pages.length > 1 && <SectionTabs section={section} page={page} />}
         <Content
           key={`${page.id} ${cluster?.id}`}
           {...{ page, cluster, params, fleet, onPairKnown }}
           onAddCluster={() => setDialog("clusters")}
         />
-        {dialog === "help" && <Help pages={pages} page={page} onClose={() => setDialog(null)} />}
+        {dialog === "help" && <Help sections={sections} page={page} onClose={() => setDialog(null)} />}
         {dialog === "clusters" && ["up", "down"].includes(fleet.home.state) && (
           <ClustersDialog cluster={fleet.home} offered={params.clusters} onClose={closeClusters} />
         )}
@@ -131,6 +113,11 @@ export function App({ fleet, pages }) {
       <Toasts />
     </>
   );
+}
+
+function SectionTabs({ section, page }) {
+  const tabs = section.pages.map(({ id, title }) => ({ id, title: title === section.title ? "Overview" : title, href: href(id) }));
+  return <Tabs label={`Pages of ${section.title}`} tabs={tabs} current={page.id} />;
 }
 
 function Account({ fleet, user }) {

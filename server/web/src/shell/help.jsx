@@ -4,12 +4,9 @@ import { Fragment } from "preact";
 import { store, stored } from "../lib/hooks.js";
 import { Dialog } from "../ui/index.js";
 
-/** The first pages have the keys 0 to 9. */
-export const DIGIT_KEYS = 10;
-
-export function Help({ pages, page, onClose }) {
+export function Help({ sections: tabs, page, onClose }) {
   const everywhere = [
-    ...pages.slice(0, DIGIT_KEYS).map(({ title }, i) => [`${i}`, title]),
+    ...tabs.map(({ title }, i) => [`${i}`, title]),
     ["c", "Next cluster"],
     ["t", "Light or dark"],
     ["?", "This list"],

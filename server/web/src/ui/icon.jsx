@@ -2,8 +2,6 @@
 
 const PATHS = {
   alert: "M8 2 1.5 13.5h13zM8 6.5v3M8 11.5v.1",
-  arrow: "M2 8h12M10 4l4 4-4 4",
-  chart: "M2 2v12h12M4.5 10.5l3-4 2.5 2L13.5 4",
   check: "M3 8.5l3.5 3.5L13 4.5",
   clock: "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3l2 1.5",
   close: "M4 4l8 8M12 4l-8 8",
@@ -11,7 +9,6 @@ const PATHS = {
   down: "M4 6l4 4 4-4",
   grid: "M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4zM9.5 9.5h4v4h-4z",
   help: "M5.5 5.5a2.5 2.5 0 1 1 3.7 2.2C8.4 8.2 8 8.7 8 10M8 13v.1",
-  hourglass: "M4 2h8v2L4 12v2h8v-2L4 4z",
   link: "M6.5 9.5l3-3M7 4.5l1-1a3.2 3.2 0 0 1 4.5 4.5l-1 1M9 11.5l-1 1A3.2 3.2 0 0 1 3.5 8l1-1",
   lock: "M3.5 7h9v7h-9zM5.5 7V4.5a2.5 2.5 0 0 1 5 0V7",
   minus: "M3 8h10",
@@ -19,9 +16,7 @@ const PATHS = {
   pause: "M5.5 3v10M10.5 3v10",
   play: "M4.5 2.5v11l9-5.5z",
   plus: "M8 3v10M3 8h10",
-  pulse: "M1.5 8h3l2-5 3 10 2-5h3",
   refresh: "M13.5 8A5.5 5.5 0 1 1 11.8 4M12.5 1.5v3h-3",
-  replicate: "M2 5h11M10 2l3 3-3 3M14 11H3M6 8l-3 3 3 3",
   right: "M6 4l4 4-4 4",
   save: "M4 2h8v12l-4-3-4 3z",
   search: "M7 2.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9M10.5 10.5 14 14",
