@@ -18,6 +18,8 @@ const region = (page, name) => page.getByRole("region", { name });
 const seeHeadline = (page, name) => region(page, "Summary").getByRole("heading", { name }).waitFor();
 /** @type {(page: Page, role: string, text: string) => Promise<void>} */
 const seeSite = (page, role, text) => page.getByRole("article", { name: role }).getByText(text, { exact: true }).first().waitFor();
+/** @type {(page: Page, role: string) => Promise<void>} */
+const seeRole = (page, role) => page.getByRole("navigation", { name: "Clusters" }).getByText(role, { exact: true }).waitFor();
 /** @type {(page: Page, name: string) => Locator} */
 const dialogButton = (page, name) => page.getByRole("dialog").getByRole("button", { name, exact: true });
 
@@ -47,6 +49,7 @@ pairTest("both clusters open on the same status, and the other pages agree", asy
     await seeSite(page, "Leader", "east");
     await seeSite(page, "Standby", "west");
     await seeSite(page, "Witness", "answers");
+    await seeRole(page, cluster === "east" ? "Leader" : "Standby");
     await region(page, "Data loss").getByText("west has every acknowledged write").waitFor();
     await region(page, "Archive").getByText("restorable to").waitFor();
     await checkLooks(page, `status-${cluster}`);
@@ -152,6 +155,7 @@ pairTest("a leader that is lost during maintenance is failed over by hand", asyn
   assert.equal((await west.get(`${API}/_group/standby`)).role, "follower", "the plan alone changes nothing");
   await confirm(page, "Fail over");
   await seeSite(page, "Leader", "west");
+  await seeRole(page, "Leader");
   await region(page, "Events").getByText("Manual failover", { exact: true }).waitFor();
   await write(west, "notes", "meanwhile");
 

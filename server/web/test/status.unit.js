@@ -3,11 +3,24 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failoverLabel, toneFor } from "../src/status/labels.js";
+import { failoverLabel, roleLabel, toneFor } from "../src/status/labels.js";
 import { isSamePlan, readStatus, runOperation } from "../src/status/requests.js";
 
 /** @type {import("../src/status/types.js").PairOperation} */
 const PLAN = { state: "planned", summary: "", steps: [], warnings: [], must_accept: [], follow_up: [], to: "west" };
+
+/** @type {(name: string, takesWrites: boolean) => import("../src/status/types.js").PairSite} */
+const site = (name, takesWrites) => ({ name, uuid: name, reachable: true, takes_writes: takesWrites });
+
+test("the role is that of the cluster that answers, and none outside a pair", () => {
+  /** @type {Parameters<typeof roleLabel>[0]} */
+  const pair = { group: "standby", state: "protected", answered_by: "east", leader: site("east", true), standby: site("west", false) };
+  assert.equal(roleLabel(pair)?.text, "Leader");
+  assert.equal(roleLabel({ ...pair, answered_by: "west" })?.text, "Standby");
+  assert.equal(roleLabel({ ...pair, leader: site("east", false) })?.text, "Leader, takes no writes");
+  assert.equal(roleLabel({ ...pair, answered_by: "west", state: "split_brain" })?.text, "Split brain");
+  assert.equal(roleLabel({ ...pair, group: null, standby: null }), undefined);
+});
 
 test("a note, and what is unknown, missing or new, are neutral", () => {
   for (const word of ["note", "unknown", "of_a_later_release", undefined]) assert.equal(toneFor(word), "muted");

@@ -13,6 +13,7 @@ import { ClustersDialog } from "./clusters-dialog.jsx";
 import { conditionOf } from "./fleet.js";
 import { Help } from "./help.jsx";
 import { openingOf } from "./opening.js";
+import { Role } from "./role.jsx";
 import { SignInPanel } from "./sign-in.jsx";
 import { toggleTheme } from "./theme.js";
 
@@ -78,6 +79,7 @@ export function App({ fleet, sections }) {
             >
               <span class={`dot ${conditionOf(other).tone}`} />
               {other.title}
+              {other.state === "up" && <Role cluster={other} />}
               <span class="sr-only">, {conditionOf(other).word}</span>
             </a>
           ))}

@@ -34,6 +34,21 @@ export const worstFirst = (one, other) => WORST_FIRST.indexOf(one.tone) - WORST_
 export const labelFor = (word) => word.charAt(0).toUpperCase() + word.slice(1).replaceAll("_", " ");
 
 /**
+ * Returns the role of the cluster that has given a status.
+ *
+ * @param {Pick<PairStatus, "group" | "state" | "answered_by" | "leader" | "standby">} status
+ * @returns {{tone: Tone, text: string} | undefined}
+ */
+export function roleLabel({ group, state, answered_by: here, leader, standby }) {
+  if (!group) return undefined;
+  if (state === "split_brain") return { tone: "bad", text: "Split brain" };
+  if (standby?.name === here) return { tone: "muted", text: "Standby" };
+  if (leader.name !== here) return undefined;
+  // A leader that is cut off may have been replaced without knowing it.
+  return leader.takes_writes === false ? { tone: "warn", text: "Leader, takes no writes" } : { tone: "info", text: "Leader" };
+}
+
+/**
  * @param {string} index
  * @param {IndexProtection} [protection]
  * @returns {{tone: Tone, word: string, detail?: string}}

@@ -8,7 +8,7 @@ import { readStatus, STALE_MILLIS } from "./requests.js";
 /** @import { Member } from "../indices/types.js" */
 /** @import { PairStatus } from "./types.js" */
 
-const POLL_MILLIS = 2000;
+export const POLL_MILLIS = 2000;
 const TICK_MILLIS = 1000;
 
 /**
@@ -16,13 +16,14 @@ const TICK_MILLIS = 1000;
  *
  * @param {Pick<Member, "get" | "state" | "title">} cluster
  * @param {number} [round] a change discards the answer and asks again
+ * @param {number} [every] the milliseconds between two requests; 0 asks once
  * @returns {{status?: PairStatus, receivedAt?: number, failure?: string, isForbidden?: boolean}}
  */
-export function usePairStatus(cluster, round = 0) {
+export function usePairStatus(cluster, round = 0, every = POLL_MILLIS) {
   const { data, error } = useCurrent(
     async (signal) => ({ status: await readStatus(cluster, signal), receivedAt: Date.now() }),
     [cluster, cluster.state, round],
-    POLL_MILLIS,
+    every,
   );
   const [, setTick] = useState(0);
   useEffect(() => {
