@@ -157,6 +157,10 @@ pairTest("a leader that is lost during maintenance is failed over by hand", asyn
   await seeSite(page, "Leader", "west");
   await seeRole(page, "Leader");
   await region(page, "Events").getByText("Manual failover", { exact: true }).waitFor();
+  await region(page, "Newest leader change").getByRole("heading", { name: "west took over" }).waitFor();
+  const [change, headline] = await Promise.all(["Newest leader change", "Summary"].map((name) => region(page, name).boundingBox()));
+  assert.ok(change && headline && change.y < headline.y && headline.y + headline.height < 768 / 2);
+  await checkLooks(page, "status-failed-over");
   await write(west, "notes", "meanwhile");
 
   await page.getByRole("button", { name: "Start east" }).click();

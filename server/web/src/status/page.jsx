@@ -11,6 +11,7 @@ import { Actions } from "./actions.jsx";
 import { Headline } from "./headline.jsx";
 import { failoverLabel, labelFor, lossLabel, toneFor } from "./labels.js";
 import { OperationDialog } from "./operation-dialog.jsx";
+import { PairHeadline } from "./pair-headline.jsx";
 import { Problems, Sentence } from "./problems.jsx";
 import { Sites } from "./sites.jsx";
 import { usePairStatus } from "./use-status.js";
@@ -30,19 +31,25 @@ function Page({ cluster, fleet, onPairKnown }) {
   const isAlone = status?.group === null;
   return (
     <div class="pair-status">
-      {status ? (
-        <Headline
-          tone={toneFor(status.state)}
-          title={status.headline}
-          text={`Reported by ${status.answered_by} at ${dateTime(receivedAt)}`}
-        >
-          <a class="button" href={href("replication")}>
-            {isAlone ? "Set up replication" : "Groups, rules and connections"}
-          </a>
-        </Headline>
-      ) : (
-        <Headline tone="muted" title={failure ? `Unknown: ${cluster.title} gives no status` : `Asking ${cluster.title}…`} text={failure} />
-      )}
+      <PairHeadline status={status}>
+        {status ? (
+          <Headline
+            tone={toneFor(status.state)}
+            title={status.headline}
+            text={`Reported by ${status.answered_by} at ${dateTime(receivedAt)}`}
+          >
+            <a class="button" href={href("replication")}>
+              {isAlone ? "Set up replication" : "Groups, rules and connections"}
+            </a>
+          </Headline>
+        ) : (
+          <Headline
+            tone="muted"
+            title={failure ? `Unknown: ${cluster.title} gives no status` : `Asking ${cluster.title}…`}
+            text={failure}
+          />
+        )}
+      </PairHeadline>
       <div class="columns">
         <div class="main-column">
           {status && <Sites status={status} />}

@@ -16,7 +16,7 @@ export type GroupProtection = { health: Health; takes_writes: boolean; data_loss
 
 /** `null` means unknown. */
 export type PairSite = { name: string; uuid: string; reachable: boolean | null; takes_writes: boolean | null };
-export type LeaderChange = { at_millis: number; kind: string; lossless: boolean; description: string };
+export type LeaderChange = { at_millis: number; kind: string; leader: string; lossless: boolean; description: string };
 
 export type PairStatus = {
   state: "protected" | "degraded" | "unknown" | "unprotected" | "split_brain";
@@ -32,6 +32,7 @@ export type PairStatus = {
   failover: { automatic: boolean; would_happen: boolean | null; reason: string; maintenance_until?: string };
   archive: { state: string; repository: string; restorable_to?: string } | null;
   problems: Problem[];
+  /** The newest first. */
   events: LeaderChange[];
 };
 
