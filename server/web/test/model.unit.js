@@ -41,6 +41,25 @@ test("a leader that the browser does not know is still shown", () => {
   );
 });
 
+test("a remote has the name of its cluster, whatever its connection is called", () => {
+  const follows = follower({ protection: { state: "following", health: "ok" } }, { leader_alias: "west" });
+  const leaders = [{ leader_alias: "west", cluster_name: "east", ready: true, reachable: true, problems: [], groups: [] }];
+  const answers = { follows, remotes: { west: {} }, groups: [] };
+  const model = overview([view("west", { ...answers, readiness: { leaders } })]);
+  assert.equal(summary(model).text, "west follows 1 index of east.");
+  assert.equal(overview([view("west", answers)]).followers[0].leader.name, "the remote of west");
+
+  const promotions = {
+    promotions: [{ leader_alias: "old", leader_cluster_uuid: "e" }],
+    splits: [{ index: "orders", peer: { cluster_name: "east", cluster_uuid: "e" }, promoted_here: true }],
+  };
+  const { sites } = overview([view("west", { remotes: { old: {} }, promotions })]);
+  assert.deepEqual(
+    sites.map(({ name }) => name),
+    ["east", "west"],
+  );
+});
+
 test("a follower shows the server's assessment, and is unknown without one", () => {
   const shown = (protection) => {
     const [{ state, loss }] = overview([view("west", { follows: follower({ protection }) })]).followers;

@@ -39,6 +39,11 @@ export function overview(views) {
   };
 }
 
+/** Returns the name of the cluster that a connection of `site` leads to. */
+export function nameBehind({ connections }, site, alias) {
+  return connections.find((connection) => connection.site === site && connection.alias === alias)?.target.name ?? alias;
+}
+
 /** Returns lists of the things that have the same key. */
 export function gather(things, keyOf) {
   const lists = new Map();
@@ -64,22 +69,43 @@ function siteOf({ cluster, answers, errors, rates }) {
   };
 }
 
+/** Returns the name of the cluster behind a connection, if `site` has reported it. */
+function remoteName({ answers }, alias) {
+  const leader = answers.readiness?.leaders.find((leader) => leader.leader_alias === alias);
+  const group = answers.groups?.find(({ definition }) => definition.leader_alias === alias);
+  const promotion = answers.promotions?.promotions?.find((record) => record.leader_alias === alias);
+  const split = promotion && answers.promotions.splits.find(({ peer }) => peer.cluster_uuid === promotion.leader_cluster_uuid);
+  return leader?.cluster_name ?? group?.peer?.cluster_name ?? split?.peer.cluster_name;
+}
+
+/** Returns the site that `site` knows as the cluster `name`, through a connection if it has one. */
+function resolvePeer(sites, site, name) {
+  const alias = Object.keys(site.answers.remotes ?? {}).find((alias) => (remoteName(site, alias) ?? alias) === name);
+  return resolve(sites, site, alias, name);
+}
+
 /** Returns the site that `alias` means in `site`: by address, by name, or by the leases that it keeps. Adds one if there is none. */
-function resolve(sites, site, alias) {
+function resolve(sites, site, alias, name = remoteName(site, alias) ?? standInName(site, alias)) {
   const info = site.answers.remotes?.[alias];
   const addresses = info?.seeds ?? [info?.proxy_address];
   const others = sites.filter((other) => other !== site);
   const hasLease = (other) =>
     leasesOf(other).some(
-      (lease) => lease.follower_cluster === site.name && site.answers.status?.indices[lease.follower_index]?.leader_alias === alias,
+      (lease) =>
+        alias && lease.follower_cluster === site.name && site.answers.status?.indices[lease.follower_index]?.leader_alias === alias,
     );
   const found =
     others.find((other) => other.seeds.some((seed) => addresses.includes(seed))) ??
-    others.find((other) => other.name === alias) ??
+    others.find((other) => other.name === name) ??
     others.find(hasLease);
   if (found) return found;
-  sites.push({ id: `alias:${alias}`, name: alias, answers: {}, errors: {}, rates: {}, isLive: false, seeds: [], indices: new Set() });
+  sites.push({ id: `remote:${name}`, name, answers: {}, errors: {}, rates: {}, isLive: false, seeds: [], indices: new Set() });
   return sites.at(-1);
+}
+
+/** A connection's name stands in for that of its cluster, unless it would pass for `site` itself. */
+function standInName(site, alias) {
+  return alias === site.name ? `the remote of ${alias}` : alias;
 }
 
 /** Returns the followers that a site keeps history for, each with the leader's `index`. */
@@ -99,7 +125,7 @@ function groupsOf(sites, site) {
     key: `${site.id}/_group/${name}`,
     name,
     site,
-    peer: resolve(sites, site, definition.leader_alias ?? peer.cluster_name),
+    peer: definition.leader_alias ? resolve(sites, site, definition.leader_alias) : resolvePeer(sites, site, peer.cluster_name),
     isFollowed: role === "follower",
     isPaused: paused,
     definition,
@@ -171,7 +197,7 @@ function recordedSplits(sites, site, groups) {
   return (site.answers.promotions?.splits ?? [])
     .filter((split) => split.promoted_here)
     .flatMap(({ group: name, index, peer, peer_index: leaderIndex, two_leaders: hasTwoLeaders }) => {
-      if (index) return [{ site, index, leader: resolve(sites, site, peer.cluster_name), leaderIndex, hasTwoLeaders }];
+      if (index) return [{ site, index, leader: resolvePeer(sites, site, peer.cluster_name), leaderIndex, hasTwoLeaders }];
       const group = groups.find((group) => group.site === site && group.name === name);
       return group ? [{ site, group, index: name, leader: group.peer, leaderIndex: name, hasTwoLeaders }] : [];
     });

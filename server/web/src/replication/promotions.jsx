@@ -6,7 +6,7 @@ import { path } from "../lib/api.js";
 import { dateTime, plural } from "../lib/format.js";
 import { Badge, Button, FormDialog, Note, Panel } from "../ui/index.js";
 import { some } from "./missing.js";
-import { API } from "./model.js";
+import { API, nameBehind } from "./model.js";
 import { groupPath, PATIENT } from "./requests.js";
 
 /** @import { DialogProps, PageProps, Site, StoredSplit } from "./types.js" */
@@ -31,7 +31,8 @@ export function Promotions({ model }) {
               <strong>{record.group ? `group ${record.group}` : some(record.indices)}</strong>{" "}
               <Badge>{CAUSES[record.cause] ?? record.cause}</Badge>
               <small class="below">
-                {plural(record.promoted, "index", "indices")} in {site.name}, from {record.leader_alias}, at {dateTime(record.at)}
+                {plural(record.promoted, "index", "indices")} in {site.name}, from {nameBehind(model, site, record.leader_alias)}, at{" "}
+                {dateTime(record.at)}
               </small>
               {Object.entries(record.missing ?? {}).map(([index, why]) => (
                 <small key={index} class="below">

@@ -3,7 +3,7 @@
 import { failure as inWords, plural } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
 import { Badge, Button, Empty, ErrorNote, Panel } from "../ui/index.js";
-import { API, pairKey } from "./model.js";
+import { API, nameBehind, pairKey } from "./model.js";
 import { ConfirmDialog, ConnectDialog, RuleDialog } from "./setup.jsx";
 
 const connectionSettings = (alias) => ({ [`cluster.remote.${alias}.*`]: null });
@@ -49,7 +49,7 @@ export function Rules({ model, open, onChanged }) {
       {rules.length ? (
         <ul class="entries">
           {rules.map(({ site, rule }) => (
-            <Rule key={`${site.id} ${rule.leader_alias} ${rule.name}`} {...{ site, rule, open, onChanged }} />
+            <Rule key={`${site.id} ${rule.leader_alias} ${rule.name}`} {...{ model, site, rule, open, onChanged }} />
           ))}
         </ul>
       ) : (
@@ -59,7 +59,7 @@ export function Rules({ model, open, onChanged }) {
   );
 }
 
-function Rule({ site, rule, open, onChanged }) {
+function Rule({ model, site, rule, open, onChanged }) {
   const id = { leader_alias: rule.leader_alias, name: rule.name };
   const stats = site.answers.ruleStats?.autofollow_stats.find(
     ({ name, leader_alias: alias }) => name === rule.name && alias === rule.leader_alias,
@@ -81,7 +81,7 @@ function Rule({ site, rule, open, onChanged }) {
       <div class="grow">
         <strong>{rule.name}</strong> <code>{rule.pattern}</code> {rule.paused && <Badge tone="warn">paused</Badge>}
         <small class="below">
-          {rule.leader_alias} → {site.name}
+          {nameBehind(model, site, rule.leader_alias)} → {site.name}
           {except && `, except ${except.join(", ")}`}
         </small>
         {failure && !rule.paused && <small class="below clamp toned bad">{inWords(failure)}</small>}
@@ -133,7 +133,7 @@ export function Connections({ model, open }) {
   );
 }
 
-function Connection({ connection: { site, alias, info }, model, open }) {
+function Connection({ connection: { site, alias, info, target }, model, open }) {
   const users = model.followers.filter((follower) => follower.site === site && follower.raw.leader_alias === alias);
   const remove = () =>
     open(ConfirmDialog, {
@@ -150,8 +150,9 @@ function Connection({ connection: { site, alias, info }, model, open }) {
     <li>
       <div class="grow">
         <strong>
-          {site.name} to {alias}
+          {site.name} to {target.name}
         </strong>{" "}
+        {alias !== target.name && <span class="muted">(connection {alias}) </span>}
         <Badge tone={tone}>{word}</Badge> {tone === "ok" && millis != null && <small>{millis.toFixed(1)} ms</small>}
         <small class="below">{info.proxy_address ? `proxy ${info.proxy_address}` : info.seeds?.join(", ")}</small>
         {tone === "bad" && error && <small class="below clamp toned bad">{inWords(error.reason ?? error)}</small>}
