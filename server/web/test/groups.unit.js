@@ -162,6 +162,24 @@ test("the first line shows an operation that this page has not started", () => {
   );
 });
 
+test("a pair's headline is the server's, whatever this browser reaches", () => {
+  const pair = { group: "shop", state: "degraded", headline: "As the server says", leader: { uuid: "w" }, standby: { uuid: "e" } };
+  const groups = [{ name: "shop", role: "leader", peer: { cluster_name: "east" }, definition: {}, indices: ["a"] }];
+  /** @type {(answers: object, state: string) => string[]} */
+  const first = (answers, state) => {
+    const east = view("east", { indices: { indices: [{ name: "a" }] } }, { state });
+    const { tone, title } = summary(overview([east, view("west", { pair, groups, ...answers })]));
+    return [tone, title];
+  };
+  assert.deepEqual(first({}, "down"), ["warn", pair.headline]);
+
+  const operations = [{ id: "1", type: "rejoin", group: "shop", state: "running", peer: { cluster_name: "east" }, steps: [] }];
+  assert.deepEqual(first({ operations: { operations } }, "up"), ["warn", pair.headline]);
+
+  const splits = [{ group: "shop", peer: { cluster_name: "east" }, promoted_here: true, two_leaders: true }];
+  assert.deepEqual(first({ pair: { ...pair, state: "split_brain" }, promotions: { splits } }, "up"), ["bad", pair.headline]);
+});
+
 test("an empty cluster is offered a rejoin, and a former leader a failback", () => {
   const groups = [{ name: "shop", role: "leader", peer: { cluster_name: "east" }, definition: {}, indices: ["a"], promotions: 1 }];
   const promotions = { splits: [{ group: "shop", promoted_here: true }] };

@@ -6,6 +6,7 @@ import { useKeys } from "../lib/hooks.js";
 import { useObserved } from "../lib/live.js";
 import { href } from "../lib/router.js";
 import { Headline } from "../status/headline.jsx";
+import { PairHeadline } from "../status/pair-headline.jsx";
 import { Button } from "../ui/index.js";
 import { Curves } from "./curves.jsx";
 import { Demo } from "./demo.jsx";
@@ -78,35 +79,37 @@ function Page({ fleet, onAddCluster }) {
 
   return (
     <div class="replication">
-      <Headline tone={news.tone} title={news.title} text={news.text}>
-        {model.pairs.length > 0 && (
-          <a class="button" href={href("status", { cluster: fleet.keyOf(model.pairs[0].sites[0].cluster) })}>
-            Show the status
-          </a>
-        )}
-        {news.link && (
-          <Button kind="danger" onClick={() => promote(news.link)}>
-            Promote {news.link.site.name}…
-          </Button>
-        )}
-        {news.splits && (
-          <Button kind="primary" onClick={() => failBackAll(news.splits)}>
-            Fail back to {news.splits[0].leader.name}…
-          </Button>
-        )}
-        {news.twoLeaders && <Button onClick={() => open(SeparateDialog, news.twoLeaders)}>Separate…</Button>}
-        {news.rebuilt && (
-          <Button kind="primary" onClick={() => open(GroupFailbackDialog, { splits: [news.rebuilt], onlyFollows: true })}>
-            Rejoin {news.rebuilt.leader.name}…
-          </Button>
-        )}
-        {news.running && (
-          <Button kind="primary" onClick={() => open(ProgressDialog, news.running)}>
-            Show the progress
-          </Button>
-        )}
-        {news.isFollowing && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
-      </Headline>
+      <PairHeadline status={news.status}>
+        <Headline tone={news.tone} title={news.title} text={news.text}>
+          {model.pairs.length > 0 && (
+            <a class="button" href={href("status", { cluster: fleet.keyOf(model.pairs[0].sites[0].cluster) })}>
+              Show the status
+            </a>
+          )}
+          {news.link && (
+            <Button kind="danger" onClick={() => promote(news.link)}>
+              Promote {news.link.site.name}…
+            </Button>
+          )}
+          {news.splits && (
+            <Button kind="primary" onClick={() => failBackAll(news.splits)}>
+              Fail back to {news.splits[0].leader.name}…
+            </Button>
+          )}
+          {news.twoLeaders && <Button onClick={() => open(SeparateDialog, news.twoLeaders)}>Separate…</Button>}
+          {news.rebuilt && (
+            <Button kind="primary" onClick={() => open(GroupFailbackDialog, { splits: [news.rebuilt], onlyFollows: true })}>
+              Rejoin {news.rebuilt.leader.name}…
+            </Button>
+          )}
+          {news.running && (
+            <Button kind="primary" onClick={() => open(ProgressDialog, news.running)}>
+              Show the progress
+            </Button>
+          )}
+          {news.isFollowing && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
+        </Headline>
+      </PairHeadline>
       <Topology {...shared} onAddCluster={onAddCluster} />
       {fleet.config.demo_url && (
         <Demo url={fleet.config.demo_url} leader={model.pairs[0]?.status.leader.name} followers={model.followers} />

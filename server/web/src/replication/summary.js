@@ -14,6 +14,7 @@ import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
  * @property {import("../ui/index.js").Tone} tone
  * @property {string} title
  * @property {string} text
+ * @property {import("../status/types.js").PairStatus} [status] that of the pair whose headline this is
  * @property {Link} [link] what to promote
  * @property {Split[]} [splits] what to fail back
  * @property {{site: Site, splits: StoredSplit[]}} [twoLeaders] what to separate
@@ -28,12 +29,15 @@ import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
  */
 export function summary(model) {
   const twoLeaders = twoLeadersOf(model);
-  if (twoLeaders) return twoLeaders;
+  if (twoLeaders) {
+    const verdict = pairReports(model).find(({ status }) => status?.state === "split_brain");
+    return { ...twoLeaders, ...verdict };
+  }
   const link = model.links.find(isDisconnected);
   // A lost cluster matters more than the operation that waits for it.
   if (!link && !model.sites.some(({ cluster }) => cluster?.state === "down")) {
     const running = operationsOf(model.sites).find(({ operation }) => isRunning(operation));
-    if (running) return { tone: "info", title: titleOf(running.site, running.operation), text: progressOf(running.operation), running };
+    if (running) return operationReport(model, running);
   }
   const reports = [pairReports, outageReports, groupReports, followerReports, readinessReports].flatMap((collect) => collect(model));
   const returned = model.splits.find(({ leader, group }) => leader.isLive && !group?.definition.failover?.rejoin);
@@ -73,17 +77,36 @@ const isPeerEmpty = (model, { name, site, peer, isFollowed, indices }) =>
   !model.groups.some((twin) => twin.site.id === peer.id && twin.name === name) &&
   !indices.some((index) => peer.indices.has(index));
 
+/** @type {(model: Model, running: NonNullable<Summary["running"]>) => Summary} */
+function operationReport(model, running) {
+  const { site, operation } = running;
+  const title = titleOf(site, operation);
+  const pairs = model.pairs.filter(({ sites, status }) => sites.includes(site) && status.group === operation.group);
+  const [verdict] = pairReports({ ...model, pairs });
+  if (verdict) return { ...verdict, text: `${title}. ${progressOf(operation)}`, running };
+  return { tone: "info", title, text: progressOf(operation), running };
+}
+
 /** @type {(model: Model) => Summary[]} */
 function pairReports({ pairs }) {
   return pairs.map(({ status }) => ({
     tone: toneFor(status.state),
     title: status.headline,
     text: `Reported by ${status.answered_by}`,
+    status,
   }));
 }
 
-/** @type {(model: Model) => Summary[]} */
-function outageReports({ sites, links, splits }) {
+/**
+ * Tells of the outages that no pair's status covers. What this browser can reach does not overrule a server's verdict.
+ *
+ * @type {(model: Model) => Summary[]}
+ */
+function outageReports(model) {
+  const links = model.links.filter(({ site, followers }) => !followers.every(({ group }) => isInPair(model, site, group)));
+  const splits = model.splits.filter(({ site, group }) => !isInPair(model, site, group?.name));
+  const assessed = model.groups.filter(({ site, name }) => isInPair(model, site, name)).map(({ peer }) => peer.id);
+  const sites = model.sites.filter(({ id, cluster }) => cluster?.state !== "down" || !assessed.includes(id));
   /** @type {Summary[]} */
   const reports = [];
   for (const link of links.filter(isDisconnected)) {
