@@ -179,6 +179,11 @@ pairTest("a switchover at the leader fails back", async (page) => {
   await seeHeadline(page, /^Protected: east/);
   await region(page, "Events").getByText("Switchover", { exact: true }).waitFor();
   await screenshot(page, "status-failed-back");
+  await visit(page, "west", "history");
+  await region(page, "Events").getByText("Manual failover to this cluster").waitFor();
+  await region(page, "Events").getByText("Became the standby by a switchover").waitFor();
+  await visit(page, "east", "history");
+  await region(page, "Events").getByText("Switchover to this cluster", { exact: true }).waitFor();
 });
 
 pairTest("a plan that an automatic failover overtakes changes nothing", async (page) => {

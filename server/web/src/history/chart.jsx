@@ -40,7 +40,7 @@ export function Chart({ figure: { key, title, format }, nodes, times, marks }) {
   const at = pointed ?? times.indexOf(Math.max(...nodes.map((node) => node.times_millis.at(-1) ?? 0)));
   return (
     <Panel title={title} actions={<small>{clock(times[at])}</small>}>
-      <Plot label={`${title} over time`} height={140} data={data} options={options} deps={[data]} />
+      <Plot label={`${title} over time`} height={140} data={data} options={options} deps={[data, marks]} />
       <div class="row pad">
         {nodes.map((node, i) => {
           const value = data[i + 1][at];

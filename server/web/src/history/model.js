@@ -2,6 +2,7 @@
 // Joins the histories of the nodes. Pure.
 
 import { plural } from "../lib/format.js";
+import { labelByCause } from "./causes.js";
 
 /**
  * @typedef {{time_millis: number, kind: string, names: string[], count: number}} HistoryEvent
@@ -29,13 +30,15 @@ const KINDS = {
  * Returns the events of all nodes, each once, the latest first.
  *
  * @param {NodeHistory[]} nodes
+ * @param {import("./causes.js").Causes} [causes]
  */
-export function marksOf(nodes) {
+export function marksOf(nodes, causes = {}) {
   /** @type {Mark[]} */
   const marks = [];
   for (const { id, events } of nodes) {
-    for (const { time_millis: millis, kind, names, count } of events) {
-      const [title, tone] = KINDS[kind] ?? [kind, "info"];
+    for (const event of events) {
+      const { time_millis: millis, kind, names, count } = event;
+      const [title, tone] = labelByCause(event, causes) ?? KINDS[kind] ?? [kind, "info"];
       const more = count > names.length ? ` and ${count - names.length} more` : "";
       const prefix = kind.startsWith("group_") ? "for group " : "";
       const subject = names.length > 0 ? prefix + names.join(", ") + more : plural(count, "index", "indices");

@@ -6,12 +6,15 @@ import { useMemo } from "preact/hooks";
 import { bytes, dateTime, seconds } from "../lib/format.js";
 import { useCurrent } from "../lib/hooks.js";
 import { href } from "../lib/router.js";
+import { API } from "../replication/model.js";
+import { readStatus } from "../status/requests.js";
 import { Badge, Empty, ErrorNote, Panel } from "../ui/index.js";
 import { Chart } from "./chart.jsx";
 import { marksOf, timesOf } from "./model.js";
 import { MissingNodes, PeriodTabs, queryOf } from "./period.jsx";
 
 /** @import { Member } from "../indices/types.js" */
+/** @import { Causes } from "./causes.js" */
 /** @import { History } from "./model.js" */
 
 const POLL_MILLIS = 30_000;
@@ -38,22 +41,46 @@ function Page({ cluster, params }) {
   /** @type {(signal: AbortSignal) => Promise<History>} */
   const load = (signal) => cluster.get(`/_console/history?${query}`, { signal });
   const { data, error } = useCurrent(load, [cluster.state, query], POLL_MILLIS);
+  const causes = useCauses(cluster, data);
   return (
     <div class="stack">
       <PeriodTabs page="history" period={params} />
       <ErrorNote error={error} />
       <MissingNodes failures={data?.failures} />
       {!data && !error && <Empty title="Loading…" />}
-      {data && <Figures history={data} queriesLink={href("queries", params)} />}
+      {data && <Figures history={data} causes={causes} queriesLink={href("queries", params)} />}
     </div>
   );
 }
 
-/** @param {{history: History, queriesLink: string}} props */
-function Figures({ history, queriesLink }) {
+/**
+ * Loads the causes of the leader changes in a history. The charts do not wait for them, because the status is slow while the other cluster
+ * is silent, and both requests need further permissions.
+ *
+ * @param {Member} cluster
+ * @param {History} [history]
+ * @returns {Causes | undefined}
+ */
+function useCauses(cluster, history) {
+  const kinds = history?.nodes.flatMap(({ events }) => events.map(({ kind }) => kind)) ?? [];
+  const promotions = kinds.filter((kind) => kind === "group_promoted" || kind === "index_promoted").length;
+  const demotions = kinds.filter((kind) => kind === "group_demoted").length;
+  /** @param {AbortSignal} signal */
+  const load = async (signal) => {
+    const [recorded, pair] = await Promise.all([
+      promotions > 0 ? cluster.get(`${API}/_promotions`, { signal }).catch(() => undefined) : undefined,
+      demotions > 0 ? readStatus(cluster, signal).catch(() => undefined) : undefined,
+    ]);
+    return { promotions: recorded?.promotions, pair };
+  };
+  return useCurrent(load, [promotions, demotions], POLL_MILLIS).data;
+}
+
+/** @param {{history: History, causes?: Causes, queriesLink: string}} props */
+function Figures({ history, causes, queriesLink }) {
   const times = useMemo(() => timesOf(history), [history]);
   const nodes = useMemo(() => history.nodes.toSorted((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })), [history]);
-  const marks = useMemo(() => marksOf(history.nodes), [history]);
+  const marks = useMemo(() => marksOf(history.nodes, causes), [history, causes]);
   return (
     <>
       <div class="row">
