@@ -29,11 +29,20 @@ const signIn = async (page, route, user, password) => {
 async function deletionAndSearch(page) {
   await call(page, "PUT", "/orders/_doc/1?refresh", { note: "a" });
   await call(page, "POST", "/orders/_search", { query: { match: { note: MARKUP } } });
+  await call(page, "POST", "/orders/_search", { query: { match: { note: "b" } } });
+  await signIn(page, "search?index=orders", "admin", node.password);
+  await page.getByRole("heading", { name: "1 document" }).waitFor();
   await call(page, "DELETE", "/orders");
-  await signIn(page, "history", "admin", node.password);
+  await open(page, "history", node.url);
   await page.getByRole("region", { name: "Events" }).getByText("Index deleted orders").waitFor();
   await page.getByRole("link", { name: "Slow queries of this period" }).click();
-  const entry = page.getByRole("listitem").filter({ hasText: "onerror" });
+  const shapes = page.locator(".shape");
+  await shapes.getByText("2 recorded searches").waitFor();
+  assert.equal(await shapes.count(), 1);
+  await shapes.getByRole("button", { name: "Show the searches" }).click();
+  await page.getByLabel("of the console").check();
+  await shapes.nth(1).waitFor();
+  const entry = shapes.getByRole("listitem").filter({ hasText: "onerror" });
   await entry.getByText("admin").waitFor();
   await checkLooks(page, "queries");
   await entry.getByRole("button", { name: "Details" }).click();

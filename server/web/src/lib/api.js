@@ -2,6 +2,9 @@
 
 const TIMEOUT_MILLIS = 30_000;
 
+/** The option for a search that the console composes, by which Slow queries tells it from those of applications. */
+export const OWN_REQUEST = { opaqueId: "tandem-console" };
+
 /** A refusal by the cluster, or, with status 0, the lack of an answer. */
 export class ApiError extends Error {
   constructor(status, type, reason, body) {
@@ -72,7 +75,7 @@ export class Cluster {
    * Sends a request and resolves to `{status, ok, text, json, headers, millis, url}`, whatever the status is. A string is sent as it is,
    * any other body as JSON. Only GET and HEAD are repeated on another node: anything else may have been carried out.
    *
-   * @param {{signal?: AbortSignal, timeout?: number, contentType?: string}} options `timeout` is in milliseconds for each node; 0 is none
+   * @param {{signal?: AbortSignal, timeout?: number, contentType?: string, opaqueId?: string}} options `timeout` is in milliseconds for each node; 0 is none
    * @throws {ApiError} with status 0 if no node answers
    */
   async request(method, target, body, options = {}) {
@@ -91,10 +94,12 @@ export class Cluster {
     throw new ApiError(0, "unreachable", `${this.name || "The cluster"} does not answer at ${urls.join(", ")}`);
   }
 
-  async #send(url, method, target, body, { signal, timeout = TIMEOUT_MILLIS, contentType = "application/json" }) {
+  async #send(url, method, target, body, { signal, timeout = TIMEOUT_MILLIS, contentType = "application/json", opaqueId }) {
     const headers = {};
     // With this header a 401 has no challenge. The browser would prompt for a password, keep it, and add it to other sites' requests.
     if (url === globalThis.location?.origin) headers["X-Requested-With"] = "tandem-console";
+    // A node does not allow this header from the console of another origin.
+    if (opaqueId && url === globalThis.location?.origin) headers["X-Opaque-Id"] = opaqueId;
     if (this.authorization) headers.Authorization = this.authorization;
     if (body != null) headers["Content-Type"] = contentType;
     const started = performance.now();

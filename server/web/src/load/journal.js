@@ -1,7 +1,7 @@
 // @ts-check
 // What a load has written, so that it can be undone for as long as the page shows it.
 
-import { errorOf, path } from "../lib/api.js";
+import { errorOf, OWN_REQUEST, path } from "../lib/api.js";
 
 /** @import { Cluster } from "../lib/api.js" */
 /** @typedef {{_index: string, _id: string, _seq_no: number, _primary_term: number, result: string}} Written an item of a bulk response */
@@ -56,7 +56,7 @@ export class Journal {
     }
     const refreshed = await cluster.request("POST", path`/${index}/_refresh`, undefined);
     if (!this.created || refreshed.json?._shards?.failed !== 0) return { deleted, isIndexDeleted: false };
-    const { count, _shards } = await cluster.get(path`/${index}/_count`);
+    const { count, _shards } = await cluster.get(path`/${index}/_count`, OWN_REQUEST);
     const isIndexDeleted = count === 0 && _shards.successful === _shards.total;
     if (isIndexDeleted) await cluster.delete(this.created, undefined);
     return { deleted, isIndexDeleted };

@@ -1,7 +1,7 @@
 // @ts-check
 // Loads files as `tandem load` does. The node reads their chunks; this module keeps the state between them and sends the bulk requests.
 
-import { ApiError, errorOf, path } from "../lib/api.js";
+import { ApiError, errorOf, OWN_REQUEST, path } from "../lib/api.js";
 
 /** @import { Cluster } from "../lib/api.js" */
 /** @import { Journal } from "./journal.js" */
@@ -174,7 +174,7 @@ export async function loadFiles(job, plan, index, outcome) {
  * @type {(job: Job, index: string) => Promise<number | null>}
  */
 async function countMalformed({ cluster }, index) {
-  const found = await cluster.get(path`/${index}/_count?q=_exists_:_ignored`).catch(() => null);
+  const found = await cluster.get(path`/${index}/_count?q=_exists_:_ignored`, OWN_REQUEST).catch(() => null);
   return found && found._shards.successful === found._shards.total ? found.count : null;
 }
 
@@ -202,7 +202,7 @@ async function absent({ cluster, signal }, { index, isSeveral }, items, outcome)
   const present = new Set();
   for (let at = 0; at < ids.length; at += IDS_PER_SEARCH) {
     const search = { query: { ids: { values: ids.slice(at, at + IDS_PER_SEARCH) } }, size: IDS_PER_SEARCH, _source: false };
-    const { json } = await cluster.request("POST", path`/${index}/_search?search_pipeline=_none`, search, { signal });
+    const { json } = await cluster.request("POST", path`/${index}/_search?search_pipeline=_none`, search, { ...OWN_REQUEST, signal });
     for (const hit of json?.hits?.hits ?? []) present.add(hit._id);
   }
   outcome.present += present.size;

@@ -1,6 +1,6 @@
 // Turns a search into requests, and their answers into what the page shows.
 
-import { exactJsonOf, path } from "../lib/api.js";
+import { exactJsonOf, OWN_REQUEST, path } from "../lib/api.js";
 import { translateDql } from "./dql.js";
 import { QueryError } from "./dql-syntax.js";
 import { PAGE_SIZE, parseSort } from "./state.js";
@@ -75,7 +75,7 @@ export function bodyOf(search, fields, now) {
 }
 
 async function post(cluster, index, body, signal) {
-  return exactJsonOf(await cluster.request("POST", path`/${index}/_search`, body, { signal, timeout: 0 }));
+  return exactJsonOf(await cluster.request("POST", path`/${index}/_search`, body, { ...OWN_REQUEST, signal, timeout: 0 }));
 }
 
 /** Resolves to `{hits, total, took, shards}`. */
