@@ -31,6 +31,12 @@ async function manageAccess(page) {
   await dialog.getByLabel("Document query").fill(RULE);
   await checkLooks(page, "security-role");
   await submit(page);
+  await fillDialog(page, "Edit cart", { "Allowed actions": "raed\nindices:data/read/get" });
+  await dialog.getByText("Unknown action: raed.").waitFor();
+  await checkLooks(page, "security-unknown-action");
+  await submit(page);
+  await entry("cart").getByText("Unknown action: raed.").waitFor();
+  assert.equal(await page.getByText("unknown action", { exact: true }).count(), 1);
   await fillDialog(page, "Edit cart", { Description: MARKUP, "Allowed actions": "search" });
   await submit(page);
   await entry("cart").getByText(MARKUP).waitFor();

@@ -6,6 +6,7 @@ import { mock, test } from "node:test";
 import { errorOf } from "../src/lib/api.js";
 import { newName } from "../src/lib/names.js";
 import { explainRefusal } from "../src/lib/permissions.js";
+import { knownActions, unknownActionsWarning } from "../src/security/actions.js";
 import { linesOf, patchOf, permissionsOf, saveEdit, tokenBodyOf } from "../src/security/model.js";
 
 test("an edit sends only what has changed, and no empty password", () => {
@@ -50,4 +51,17 @@ test("a missing permission is explained, and a block is not taken for one", () =
   assert.match(explain("starting the archive needs all permissions and [x]"), /full administrator/);
   assert.equal(explain("index [a] blocked by: [FORBIDDEN/8]"), "");
   assert.equal(errorOf({ status: 400, json: { status: "error", reason: "Weak password" }, text: "{}" }).message, "Weak password");
+});
+
+test("an action is unknown unless it is an action group, or matches what a route or a built-in role names", () => {
+  const paths = { "/_search": { get: { "x-action": "indices:data/read/search" } } };
+  const groups = { read: { allowed_actions: ["indices:data/read*"], static: true }, mine: { allowed_actions: ["indices:typo"] } };
+  const roles = { api: { cluster_permissions: ["restapi:admin/roles"], index_permissions: [], static: true } };
+  const known = knownActions({ paths }, groups, roles);
+  const right = ["read", "mine", "*", "indices:*/se?rch", "indices:data/read/search[phase]", "restapi:admin/roles", "/ind.*/"];
+  assert.equal(unknownActionsWarning(right, known), undefined);
+  for (const wrong of ["raed", "Read", "constructor", "indices:data/raed/*", "indices:data/read", "indices:typo", `${"*".repeat(99)}!`]) {
+    assert.ok(unknownActionsWarning(["read", wrong], known)?.startsWith(`Unknown action: ${wrong}.`), wrong);
+  }
+  assert.equal(unknownActionsWarning(["raed"], undefined), undefined);
 });

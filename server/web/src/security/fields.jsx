@@ -2,15 +2,20 @@
 // The form fields that users, roles and tokens share.
 
 import { useRef, useState } from "preact/hooks";
-import { Button, Field } from "../ui/index.js";
+import { Button, Field, Note } from "../ui/index.js";
+import { unknownActionsWarning } from "./actions.js";
+import { linesOf } from "./model.js";
 
+/** @import { KnownActions } from "./actions.js" */
 /** @import { IndexPermission, Role } from "./types.js" */
 
 /** @type {IndexPermission} */
 const NEW_PERMISSION = { index_patterns: [], allowed_actions: ["read"] };
 
-/** @param {{label: string, name: string, hint?: string, items?: string[], required?: boolean}} props */
-export function Lines({ label, name, hint = "", items = [], required }) {
+/** @typedef {{label: string, name: string, hint?: string, items?: string[], required?: boolean}} LinesProps */
+
+/** @param {LinesProps & {onInput?: (items: string[]) => void}} props */
+export function Lines({ label, name, hint = "", items = [], required, onInput }) {
   return (
     <Field label={label} hint={`One on each line. ${hint}`}>
       <textarea
@@ -20,18 +25,32 @@ export function Lines({ label, name, hint = "", items = [], required }) {
         required={required}
         spellcheck={false}
         defaultValue={items.join("\n")}
+        onInput={(event) => onInput?.(linesOf(event.currentTarget.value))}
       />
     </Field>
   );
 }
 
-/** @param {{role?: Role, hasRules?: boolean}} props a token has no rules for documents and fields */
-export function PermissionFields({ role, hasRules }) {
+/** @param {LinesProps & {known?: KnownActions}} props */
+function ActionLines({ known, ...props }) {
+  const [typed, setTyped] = useState(props.items ?? []);
+  const warning = unknownActionsWarning(typed, known);
+  return (
+    <>
+      <Lines {...props} onInput={setTyped} />
+      {warning && <Note tone="warn">{warning}</Note>}
+    </>
+  );
+}
+
+/** @param {{role?: Role, known?: KnownActions, hasRules?: boolean}} props a token has no rules for documents and fields */
+export function PermissionFields({ role, known, hasRules }) {
   const [rows, setRows] = useState((role?.index_permissions ?? [NEW_PERMISSION]).map((permission, id) => ({ ...permission, id })));
   const nextId = useRef(rows.length);
   return (
     <>
-      <Lines
+      <ActionLines
+        known={known}
         label="Cluster permissions"
         name="cluster"
         items={role?.cluster_permissions}
@@ -41,7 +60,8 @@ export function PermissionFields({ role, hasRules }) {
         <fieldset key={id} class="stack security-group">
           <legend>Index permission {position + 1}</legend>
           <Lines label="Index patterns" name={`patterns.${id}`} items={index_patterns} required hint="Such as logs-*." />
-          <Lines
+          <ActionLines
+            known={known}
             label="Allowed actions"
             name={`actions.${id}`}
             items={allowed_actions}

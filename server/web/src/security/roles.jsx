@@ -2,9 +2,11 @@
 // The roles, each with its mapping.
 
 import { usePolled } from "../cluster/common.jsx";
+import { useCurrent } from "../lib/hooks.js";
 import { newName } from "../lib/names.js";
 import { Entries, useDialog } from "../ui/entries.jsx";
 import { Badge, Button, Field, FormDialog, toast } from "../ui/index.js";
+import { actionsOf, knownActions, unknownActionsWarning } from "./actions.js";
 import { Lines, PermissionFields } from "./fields.jsx";
 import { API, describePermissions, entryPath, labelled, linesOf, permissionsOf, saveEdit } from "./model.js";
 
@@ -18,10 +20,27 @@ const MAPPING_LISTS = [
   ["hosts", "Addresses"],
 ];
 
+/**
+ * Returns nothing until the cluster has answered. A role can be edited without it.
+ *
+ * @param {SecuredMember} cluster
+ * @returns {import("./actions.js").KnownActions | undefined}
+ */
+function useKnownActions(cluster) {
+  /** @param {AbortSignal} signal */
+  const load = async (signal) => {
+    const targets = ["/_openapi.json?filter_path=paths.*.*.x-action", `${API}/actiongroups`, `${API}/roles`];
+    const [openApi, groups, roles] = await Promise.all(targets.map((target) => cluster.get(target, { signal })));
+    return knownActions(openApi, groups, roles);
+  };
+  return useCurrent(load, [cluster]).data;
+}
+
 /** @param {{cluster: SecuredMember}} props */
 export function Roles({ cluster }) {
   const roles = usePolled(cluster, `${API}/roles`);
   const mappings = usePolled(cluster, `${API}/rolesmapping`);
+  const known = useKnownActions(cluster);
   const { dialog, show, onClose, removal } = useDialog(() => {
     roles.reload();
     mappings.reload();
@@ -32,6 +51,7 @@ export function Roles({ cluster }) {
   const entryOf = ([name, role]) => {
     const mapping = mapped.get(name);
     const holders = labelled(Object.fromEntries(MAPPING_LISTS.map(([key, label]) => [`Mapped to ${label.toLowerCase()}`, mapping?.[key]])));
+    const warning = role.static ? undefined : unknownActionsWarning(actionsOf(role), known);
     const actions = (
       <>
         {mappings.data && (
@@ -52,8 +72,8 @@ export function Roles({ cluster }) {
     );
     return {
       name,
-      badge: role.static && <Badge>built in</Badge>,
-      lines: [role.description, ...describePermissions(role), ...holders],
+      badge: role.static ? <Badge>built in</Badge> : warning && <Badge tone="warn">unknown action</Badge>,
+      lines: [warning, role.description, ...describePermissions(role), ...holders],
       actions,
     };
   };
@@ -73,12 +93,15 @@ export function Roles({ cluster }) {
 
 /** @param {{cluster: SecuredMember, name?: string, role?: Role, onClose: () => void}} props */
 function RoleDialog({ cluster, name = "", role, onClose }) {
+  const known = useKnownActions(cluster);
   /** @param {Values} values */
   const save = async (values) => {
     const body = { ...permissionsOf(values), description: values.description };
     if (role) await saveEdit(cluster, "roles", name, role, body);
     else await cluster.put(entryPath("roles", newName(values.name, await cluster.get(`${API}/roles`))), body);
-    toast("Saved the role");
+    const warning = unknownActionsWarning(actionsOf(body), known);
+    if (warning) toast(`Saved the role. ${warning}`, "warn");
+    else toast("Saved the role");
   };
   return (
     <FormDialog title={role ? `Edit ${name}` : "Create a role"} kind="wide" submit="Save" onSubmit={save} onClose={onClose}>
@@ -90,7 +113,7 @@ function RoleDialog({ cluster, name = "", role, onClose }) {
       <Field label="Description">
         <input type="text" name="description" defaultValue={role?.description} />
       </Field>
-      <PermissionFields role={role} hasRules />
+      <PermissionFields role={role} known={known} hasRules />
     </FormDialog>
   );
 }
