@@ -106,6 +106,14 @@ browserTest("a request is typed, completed and sent with the keyboard, and marku
   await shows(page, `GET ${INDEX}/_search\n{…}`);
 });
 
+browserTest("a body that is typed with its closing brackets has each of them once", async (page) => {
+  await open(page, "devtools");
+  await editor(page).press("Control+a");
+  await page.keyboard.press("Delete");
+  await page.keyboard.type('GET a/_search\n{\n"query": {\n"terms": {"a": [\n"}"\n]}\n},\n"size": 1\n}');
+  await shows(page, 'GET a/_search\n{\n  "query": {\n    "terms": {"a": [\n        "}"\n      ]}\n  },\n  "size": 1\n}');
+});
+
 browserTest("a pasted curl command is sent, and the server accepts what is copied as curl", async (page) => {
   await open(page, "devtools");
   await replaceAll(page, `curl -XPUT 'localhost:9200/${INDEX}/_doc/2' -H 'Content-Type: application/json' -d '{"title":"a"}'`);

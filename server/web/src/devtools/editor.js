@@ -16,6 +16,7 @@ import { bracketMatching, foldGutter, foldKeymap, indentOnInput } from "@codemir
 import { searchKeymap } from "@codemirror/search";
 import { EditorState, StateField } from "@codemirror/state";
 import { Decoration, EditorView, GutterMarker, gutter, keymap, lineNumbers, placeholder } from "@codemirror/view";
+import { stepOverClosing } from "./closing.js";
 import { parse, selected } from "./language.js";
 import { syntax } from "./syntax.js";
 
@@ -186,6 +187,7 @@ export function editorState(doc, actions) {
     indentOnInput(),
     bracketMatching(),
     closeBrackets(),
+    stepOverClosing,
     completions((text, at) => actions.complete(text, at)),
     placeholder("Type a request, such as GET _cluster/health, or paste a curl command"),
     EditorView.domEventHandlers({ paste }),
