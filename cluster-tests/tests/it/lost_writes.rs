@@ -213,7 +213,7 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     west.must(201, "PUT", "/shop-c/_doc/2", Some(&json!({"price": "cheap"})));
     east.restart();
     east.must(200, "GET", "/_cluster/health?wait_for_status=green", None);
-    at(&east, "replication rejoin --group standby --from other --yes").ends_with(0).says(&["replication lost", "shop-c is retired whole"]);
+    at(&east, "replication rejoin --group standby --from other --yes").ends_with(0).says(&["dr lost-writes", "shop-c is retired whole"]);
 
     eventually(LIMIT, "the deleted index is listed", || list(&east).to_string().contains("index_deletion"));
     let listing = list(&east);

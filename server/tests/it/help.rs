@@ -32,3 +32,27 @@ fn the_usage_of_protect_names_the_leader_first() {
         assert!(usage.find("LEADER").unwrap() < usage.find("STANDBY").unwrap(), "{usage}");
     }
 }
+
+fn help_of(line: &str) -> String {
+    tandem_cli::command().try_get_matches_from(words(line)).unwrap_err().to_string()
+}
+
+#[test]
+fn the_help_lists_every_command_under_a_task() {
+    let help = help_of("tandem --help");
+    assert!(help.contains("Disaster recovery:\n  protect "), "{help}");
+    for command in tandem_cli::command().get_subcommands() {
+        assert!(help.contains(&format!("\n  {} ", command.get_name())), "{command} is not in\n{help}");
+    }
+}
+
+#[test]
+fn the_settings_of_a_node_show_only_where_they_are_read_and_are_accepted_everywhere() {
+    for (line, is_shown) in [("tandem --help", true), ("tandem witness --help", true), ("tandem dr failover --help", false)] {
+        assert_eq!(help_of(line).contains("--new-identity"), is_shown, "{line}");
+    }
+    for line in ["tandem -E a=b dr status", "tandem dr status -E a=b --insecure"] {
+        let matches = tandem_cli::command().try_get_matches_from(words(line)).unwrap();
+        <tandem_cli::Arguments as clap::FromArgMatches>::from_arg_matches(&matches).unwrap();
+    }
+}

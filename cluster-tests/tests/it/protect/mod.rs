@@ -7,6 +7,7 @@ mod contexts;
 mod erasure;
 mod fallback;
 mod handover;
+mod one_command;
 mod operations;
 mod operator;
 mod reconnects;

@@ -101,11 +101,11 @@ fn without_a_witness_a_failover_says_how_the_former_leader_rejoins() {
     write(&east, 201, "/orders/_doc/1");
     at(&east, &format!("protect {} {} --async", east.url(), west.url())).ends_with(0);
     east.kill();
-    at(&west, "dr failover --yes").ends_with(0).says(&["Nothing stops east", "tandem replication rejoin --group standby"]);
+    at(&west, "dr failover --yes").ends_with(0).says(&["Nothing stops east", "tandem dr rejoin"]);
     east.restart();
     at(&west, "dr switchover --yes").ends_with(1).says(&["does not follow"]);
     at(&west, "dr remove --yes").ends_with(4).says(&["should rejoin first"]);
-    at(&east, "replication rejoin --group standby --yes").ends_with(0);
+    at(&east, "dr rejoin --yes").ends_with(0);
     at(&west, "dr switchover --yes").ends_with(0).says(&["east leads"]);
     at(&east, "dr remove --yes").ends_with(0);
     write(&east, 200, "/orders/_doc/1");

@@ -29,6 +29,9 @@ macro_rules! words {
     };
 }
 
+/// The replication group that `tandem protect` makes.
+pub const PAIR_GROUP: &str = "standby";
+
 /// The status of a protected pair. Both clusters give the same one while they reach each other.
 #[response]
 #[derive(Clone, Debug, PartialEq, Deserialize)]

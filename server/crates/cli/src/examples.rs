@@ -1,6 +1,6 @@
 //! The examples at the end of each command's help.
 
-use crate::Arguments;
+use crate::{Arguments, help};
 use clap::{Command, CommandFactory as _};
 
 /// How many examples a command with subcommands shows.
@@ -29,6 +29,24 @@ const EXAMPLES: &[&str] = &[
     "tandem dr status --context west",
     "tandem dr failover --to west --context west",
     "tandem dr switchover --to east --dry-run",
+    "tandem dr rejoin --context east",
+    "tandem dr lost-writes list",
+    "tandem dr lost-writes show orders --size 20",
+    "tandem dr lost-writes replay orders --dry-run",
+    "tandem dr lost-writes discard orders --id 17",
+    "tandem dr lost-writes purge orders",
+    "tandem dr lost-writes definitions",
+    "tandem dr undelete list --context west",
+    "tandem dr undelete restore orders --as orders-saved --without-aliases",
+    "tandem dr undelete purge 'logs-*' --retired",
+    "tandem dr drill start --prefix drill- --context west",
+    "tandem dr drill end",
+    "tandem dr drill list",
+    "tandem dr drill report Xq3vT8kPR0a",
+    "tandem dr drill forget Xq3vT8kPR0a",
+    "tandem dr drill schedule --cron '0 3 * * 0'",
+    "tandem dr drill unschedule",
+    "tandem dr lead-alone --accept-two-leaders --context east",
     "tandem dr maintenance on --for 2h",
     "tandem dr maintenance off",
     "tandem dr remove --context east",
@@ -126,7 +144,8 @@ const EXAMPLES: &[&str] = &[
 
 /// Returns the definition of the command line, with the examples.
 pub fn command() -> Command {
-    Arguments::command().mut_subcommands(|command| with_examples(command, "tandem"))
+    let root = Arguments::command().mut_subcommands(|command| with_examples(command, "tandem"));
+    help::with_commands_by_task(help::without_unused_node_settings(root))
 }
 
 fn with_examples(command: Command, parent: &str) -> Command {

@@ -23,7 +23,9 @@ mod dr;
 mod examples;
 mod export;
 mod health;
+mod help;
 mod interruption;
+mod leader;
 mod load;
 mod manual;
 mod migrate;
@@ -46,6 +48,7 @@ mod words;
 pub use examples::command;
 
 use clap::{Args, Parser, Subcommand};
+use help::NODE_HEADING;
 use output::Output;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
@@ -58,8 +61,6 @@ use tandem_common::{Error, ErrorKind, Result, build, wording};
 use tandem_config::{Config, ConfigSources};
 use tandem_tls::JoinToken;
 
-/// The `--help` heading of the node options, which most commands do not use.
-const NODE_HEADING: &str = "Settings of a node";
 /// The end of `tandem --help`.
 const EXIT_CODES: &str = "\
 Exit codes:

@@ -7,7 +7,7 @@ use std::io::{IsTerminal as _, Write as _};
 use tandem_common::{ErrorKind, Result};
 
 /// The options of a command that has a plan.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Consent {
     /// Show the plan and change nothing
     #[arg(long)]

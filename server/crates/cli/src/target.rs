@@ -52,7 +52,7 @@ pub(crate) struct Target {
 }
 
 /// The options of a command that also calls the leader's cluster.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(crate) struct LeaderTarget {
     /// The context or the URL of the cluster that leads now, to allow the switchover there if it is secured
     #[arg(long, value_name = "URL", help_heading = LEADER_HEADING)]
@@ -172,11 +172,36 @@ impl Target {
         self.password_file.is_none() && self.authorization(None).is_err()
     }
 
-    /// Returns the URL to call, and the TLS settings and credentials for it.
+    /// Whether an option or the environment names a node or a user. The command must then go nowhere else.
+    pub(crate) fn is_explicit(&self) -> bool {
+        let has_credentials = self.user.is_some() || self.password_file.is_some() || self.cert.is_some();
+        self.context.is_some() || self.url.is_some() || self.data.is_some() || variable("TANDEM_URL").is_some() || has_credentials
+    }
+
+    /// Returns the URL to call, and the TLS settings and credentials for it. What nothing else provides comes from the context that was
+    /// saved for this very URL.
     ///
     /// # Errors
     /// A file cannot be read; a user has no password.
     pub(crate) fn resolve(&self) -> Result<(String, Access)> {
+        let (url, mut access) = self.resolve_as_given()?;
+        if self.saved_context()?.is_some() {
+            return Ok((url, access));
+        }
+
+        // A command that has all it needs must not fail for a damaged file.
+        let all = Contexts::load().unwrap_or_default();
+        if let Some(saved) = all.find_for_url(&url).map(SavedContext::access) {
+            access.trusted = access.trusted.or(saved.trusted);
+            if access.authorization.is_none() && access.certificate.is_none() {
+                (access.authorization, access.certificate) = (saved.authorization, saved.certificate);
+            }
+        }
+        Ok((url, access))
+    }
+
+    /// As [`Self::resolve`], without a context that merely has the same URL.
+    pub(crate) fn resolve_as_given(&self) -> Result<(String, Access)> {
         if let Some((_, saved)) = self.saved_context()? {
             return self.resolve_context(&saved);
         }

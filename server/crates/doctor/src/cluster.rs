@@ -125,10 +125,10 @@ fn advise_on_space(facts: &Facts, report: &mut Report) {
         report.advise("Deleted and retired indices take space here. A purge frees it only here, and they can then no longer be restored:");
     }
     if has_deleted {
-        report.command("replication deleted purge '*'");
+        report.command("dr undelete purge '*'");
     }
     if has_retired {
-        report.command("replication retired purge '*'");
+        report.command("dr undelete purge '*' --retired");
     }
 }
 

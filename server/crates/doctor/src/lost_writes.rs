@@ -13,7 +13,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
             report
                 .add(Severity::Warning, "lost_writes", message)
                 .advise("This cluster had them, and gave them up. Look at them, then `replay` them into the leader, or `discard` them:")
-                .command(&format!("replication lost show {}", quoted(index)));
+                .command(&format!("dr lost-writes show {}", quoted(index)));
         }
         if unreadable > 0 {
             let message = format!("the files with the lost writes of [{index}] have {}", counted(unreadable, "damaged line"));
@@ -27,6 +27,6 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         report
             .add(Severity::Warning, "lost_definitions", message)
             .advise("Compare each with the leader's, then restore or purge it:")
-            .command("replication lost definitions");
+            .command("dr lost-writes definitions");
     }
 }

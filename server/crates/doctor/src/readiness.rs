@@ -82,6 +82,6 @@ fn leftovers(readiness: &ReadinessJson, report: &mut Report) {
     let retired: Vec<&str> = readiness.retired.iter().map(|one| one.index.as_str()).collect();
     if !retired.is_empty() {
         report.add(Warning, "retired_index", format!("retired indices take up disk space: {}", listed(&retired)));
-        report.advise("Restore what you need of them, and purge the rest:").command("replication retired list");
+        report.advise("Restore what you need of them, and purge the rest:").command("dr undelete list");
     }
 }

@@ -101,7 +101,7 @@ pub(super) fn status(api: &Api, status: &AlterStatus) -> Page {
     if let Some(id) = &status.old_index_id {
         let until = status.old_index_expires_at.as_deref().unwrap_or("you purge it");
         page.line(&format!("The old index is kept until {until}. To read it:"));
-        let restore = format!("replication deleted restore {} --as {} --without-aliases", quoted(id), quoted(&format!("old-{index}")));
+        let restore = format!("dr undelete restore {} --as {} --without-aliases", quoted(id), quoted(&format!("old-{index}")));
         page.line(&format!("  {}", api.command(&restore)));
     }
     page

@@ -100,6 +100,6 @@ pub(super) fn add_outcome(page: &mut Page, api: &Api, status: &AlterStatus, queu
     }
     add_skipped(page, &queue.skipped);
     if !queue.altered.is_empty() {
-        page.line(&format!("The old indices are kept for a while. To list them: {}", api.command("replication deleted list")));
+        page.line(&format!("The old indices are kept for a while. To list them: {}", api.command("dr undelete list")));
     }
 }

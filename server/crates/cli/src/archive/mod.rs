@@ -74,7 +74,13 @@ enum Verb {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let api = arguments.target.api()?;
+    let api = match &arguments.verb {
+        // A standby can plan a restore, so a dry run may name it.
+        Verb::Restore(restore) if !(restore.consent.dry_run && arguments.target.is_explicit()) => {
+            Box::pin(crate::leader::api(&arguments.target)).await?
+        }
+        _ => arguments.target.api()?,
+    };
     let outcome = match &arguments.verb {
         Verb::Start(start) => Box::pin(start.run(&api, output)).await,
         Verb::Flush => Box::pin(flush(&api, output)).await,

@@ -44,7 +44,7 @@ const OPTION_PHRASES: [(&str, &str); 11] = [
 pub(super) struct Restore {
     #[command(flatten)]
     source: Source,
-    /// A time such as 2026-05-04T14:04:59Z or "2026-05-04 16:04:59+02", or latest; the default zone is UTC
+    /// A time such as "2026-05-04 16:04:59+02", "10 minutes ago" or epoch seconds, or latest; the default zone is UTC
     #[arg(long, value_name = "TIME", required_unless_present = "before_deletion")]
     at: Option<String>,
     /// Restore to just before the latest deletion of these indices, of their documents, or of this cluster metadata
@@ -93,7 +93,7 @@ pub(super) struct Restore {
     #[arg(long)]
     no_wait: bool,
     #[command(flatten)]
-    consent: Consent,
+    pub(super) consent: Consent,
 }
 
 /// The body of `_restore`. What is not given is left to the cluster.

@@ -150,7 +150,7 @@ async fn sign_in(target: &Target) -> Result<SavedContext> {
 }
 
 async fn try_options(target: &Target) -> Result<SavedContext> {
-    let (url, access) = target.resolve()?;
+    let (url, access) = target.resolve_as_given()?;
     let mut saved = SavedContext {
         url: url.clone(),
         cluster: None,

@@ -1,6 +1,6 @@
 //! The file of saved contexts. It holds secrets, so only its owner may read it.
 
-use crate::client::Access;
+use crate::client::{Access, split_url};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -93,6 +93,17 @@ impl Contexts {
         self.contexts.get(name).ok_or_else(|| Error::ResourceNotFound {
             reason: format!("there is no context [{name}]; `tandem context list` shows the saved ones"),
         })
+    }
+
+    /// Returns the context that was saved for a URL: the current one, or else that named after its cluster, or an administrator's.
+    pub(crate) fn find_for_url(&self, url: &str) -> Option<&SavedContext> {
+        let place = |url: &str| Some((url.starts_with("https://"), split_url(url).ok()?));
+        let wanted = place(url)?;
+        let rank = |(name, saved): &(&String, &SavedContext)| {
+            let is_named_after_cluster = saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_name == **name);
+            (self.current.as_ref() != Some(*name), !is_named_after_cluster, saved.user.as_deref() != Some("admin"))
+        };
+        self.contexts.iter().filter(|(_, saved)| place(&saved.url).as_ref() == Some(&wanted)).min_by_key(rank).map(|(_, saved)| saved)
     }
 
     /// Returns the context for a cluster: that of the same name, or else an administrator's. There is none if two clusters have the

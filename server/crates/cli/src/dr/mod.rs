@@ -1,5 +1,6 @@
 //! `tandem dr`: operates a protected pair. The clusters plan and do the work; this shows the plan, asks, and prints the outcome.
 
+mod alone;
 mod operation;
 mod status;
 
@@ -7,6 +8,7 @@ pub(crate) use status::add_headline;
 
 use crate::output::Output;
 use crate::plan::Consent;
+use crate::replication::{Lost, PairRejoin, Rehearse, ThePair, Undelete};
 use crate::target::Target;
 use crate::words::parse_time;
 use operation::Operator;
@@ -48,6 +50,17 @@ enum Verb {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Makes a former leader the standby; run it at that cluster
+    Rejoin(PairRejoin),
+    /// Lists, shows and replays the writes that only a former leader had; run it at that cluster
+    LostWrites(Lost),
+    /// Lists, restores and purges the indices and cluster metadata that a cluster keeps after their deletion
+    Undelete(Undelete),
+    /// Opens a writable branch of the standby's data for a test application; run it at the standby
+    #[command(subcommand)]
+    Drill(Rehearse<ThePair>),
+    /// Lets a leader that has lost its standby and its witness take writes again
+    LeadAlone(alone::LeadAlone),
     /// Suspends automatic failover for a time; replication and fencing go on
     Maintenance {
         #[command(subcommand)]
@@ -89,6 +102,11 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Status => status::run(&api, output).await,
         Verb::Failover { to, accept_two_leaders, consent } => operator.failover(to.clone(), *accept_two_leaders, consent).await,
         Verb::Switchover { to, consent } => operator.switchover(to.clone(), consent).await,
+        Verb::Rejoin(rejoin) => Box::pin(rejoin.run(&api, &arguments.target, output)).await,
+        Verb::LostWrites(lost) => Box::pin(lost.run(&api, output)).await,
+        Verb::Undelete(undelete) => Box::pin(undelete.run(&api, output)).await,
+        Verb::Drill(drill) => Box::pin(drill.run(&api, output)).await,
+        Verb::LeadAlone(alone) => Box::pin(alone.run(&api, output)).await,
         Verb::Maintenance { window, dry_run } => {
             let duration = if let Window::On { duration } = window { Some(*duration) } else { None };
             operator.maintenance(duration, &Consent { dry_run: *dry_run, yes: true }).await

@@ -15,7 +15,7 @@ use tandem_common::{Error, ErrorKind, Result};
 
 const PATH: &str = "/_plugins/_replication/_protection";
 const READINESS: &str = "/_plugins/_replication/_readiness";
-const GROUP: &str = "standby";
+const GROUP: &str = tandem_api::protection::PAIR_GROUP;
 /// What the request calls the clusters, in their order.
 const NAMED_AS: [&str; 3] = ["leader", "standby", "witness"];
 /// How often readiness is asked. Each time the standby calls its leader.

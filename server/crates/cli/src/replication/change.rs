@@ -95,7 +95,7 @@ impl Resume {
             plan.steps.push("Nothing: no follower is paused.".to_owned());
         } else if self.force {
             plan.steps.push("Use a delta resync if the leader's history is gone or has diverged.".to_owned());
-            plan.warnings.push("Documents that the leader lacks are dropped here, and kept for `tandem replication lost`.".to_owned());
+            plan.warnings.push("Documents that the leader lacks are dropped here, and kept for `tandem dr lost-writes`.".to_owned());
             for group in groups.iter().filter(|group| group.delay().is_some()) {
                 plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group.name));
             }

@@ -18,23 +18,7 @@ pub(super) enum Deleted {
     /// Lists them, with the time at which they go for good
     List,
     /// Brings one back; an index becomes a regular one, with its aliases
-    Restore {
-        /// Its id, or the name that it had
-        #[arg(allow_hyphen_values = true)]
-        id: String,
-        /// The name that an index gets; default: the one that it had
-        #[arg(long = "as", value_name = "NAME", value_parser = parse_name)]
-        name: Option<String>,
-        /// Restores an index without its aliases
-        #[arg(long)]
-        without_aliases: bool,
-        /// Replaces a definition that has the name now
-        #[arg(long)]
-        overwrite: bool,
-        /// Replaces only the version with this digest, which `replication lost definitions` shows
-        #[arg(long, value_name = "DIGEST", requires = "overwrite")]
-        if_digest: Option<String>,
-    },
+    Restore(Restore),
     /// Deletes one for good, or all indices that match a pattern
     Purge {
         /// Its id, the name that it had, or a pattern of indices such as 'logs-*'
@@ -45,6 +29,25 @@ pub(super) enum Deleted {
     },
 }
 
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct Restore {
+    /// Its id, or the name that it had
+    #[arg(allow_hyphen_values = true)]
+    pub(super) id: String,
+    /// The name that an index gets; default: the one that it had
+    #[arg(long = "as", value_name = "NAME", value_parser = parse_name)]
+    pub(super) name: Option<String>,
+    /// Restores an index without its aliases
+    #[arg(long)]
+    pub(super) without_aliases: bool,
+    /// Replaces a definition that has the name now
+    #[arg(long)]
+    pub(super) overwrite: bool,
+    /// Replaces only the version with this digest, which `dr lost-writes definitions` shows
+    #[arg(long, value_name = "DIGEST", requires = "overwrite")]
+    if_digest: Option<String>,
+}
+
 impl Deleted {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let response: DeletedListJson = call_new(api, "GET", &format!("{API}/_deleted"), None).await?;
@@ -53,7 +56,7 @@ impl Deleted {
         match self {
             Deleted::List if all.is_empty() => output.print_line(&response, "Nothing that was deleted can be restored."),
             Deleted::List => output.print(&response, &table(all)),
-            Deleted::Restore { id, name, without_aliases, overwrite, if_digest } => {
+            Deleted::Restore(Restore { id, name, without_aliases, overwrite, if_digest }) => {
                 let mut body = json!({"overwrite": overwrite});
                 name.iter().for_each(|name| body["index"] = name.as_str().into());
                 if_digest.iter().for_each(|digest| body["if_digest"] = digest.as_str().into());
@@ -135,7 +138,7 @@ fn label(kind: &str, name: &str) -> String {
     format!("{} {name}", kind.replace('_', " "))
 }
 
-fn table(all: &[DeletedJson]) -> Page {
+pub(super) fn table(all: &[DeletedJson]) -> Page {
     let row = |one: &DeletedJson| {
         let size = one.index.as_ref().and_then(|index| index.size_in_bytes).map(format_bytes).unwrap_or_default();
         let kind = if one.deletion == Some(true) { format!("deletion of {}", one.r#type) } else { one.r#type.clone() };

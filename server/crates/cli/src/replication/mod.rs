@@ -18,12 +18,17 @@ mod retired;
 mod side;
 mod start;
 mod switch;
+mod undelete;
 mod wait;
 mod watch;
 
+pub(crate) use lost::Lost;
 pub(crate) use operations::call_new;
 pub(crate) use readiness::readiness_lines;
+pub(crate) use rehearse::{Rehearse, ThePair};
+pub(crate) use switch::PairRejoin;
 pub(crate) use tandem_api::overview::{Follower, Group, Overview};
+pub(crate) use undelete::Undelete;
 
 use super::answer::{items, text};
 use super::api::{Api, segment};
@@ -84,18 +89,19 @@ enum Verb {
     Readiness(readiness::Readiness),
     /// Runs DR drills, which open a writable branch of a group for a test application
     #[command(subcommand)]
-    Rehearse(rehearse::Rehearse),
+    Rehearse(Rehearse<rehearse::NamedGroup>),
     /// Creates, edits, shows and deletes replication groups
     #[command(subcommand)]
     Group(define::Define),
-    /// Lists, restores and purges the indices that groups have retired
-    #[command(subcommand)]
+    /// Lists, restores and purges the indices that groups have retired; see `dr undelete`
+    #[command(subcommand, hide = true)]
     Retired(retired::Retired),
-    /// Lists, restores and purges the indices and cluster metadata that replication has deleted
-    #[command(subcommand)]
+    /// Lists, restores and purges the indices and cluster metadata that replication has deleted; see `dr undelete`
+    #[command(subcommand, hide = true)]
     Deleted(deleted::Deleted),
-    /// Lists, shows and replays the writes that this cluster gave up, as after a failover
-    Lost(lost::Lost),
+    /// Lists, shows and replays the writes that this cluster gave up, as after a failover; the same as `dr lost-writes`
+    #[command(hide = true)]
+    Lost(Lost),
 }
 
 /// Runs the command.

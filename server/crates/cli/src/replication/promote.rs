@@ -160,7 +160,7 @@ fn point_in_time_plan(dry_run: &GroupPromotionJson, is_partial: bool) -> Result<
     let dropped = target.dropped_operations;
     if dropped > 0 {
         plan.warnings
-            .push(format!("What came later is given up, and kept for `tandem replication lost`: {}.", counted(dropped, "operation")));
+            .push(format!("What came later is given up, and kept for `tandem dr lost-writes`: {}.", counted(dropped, "operation")));
     }
     plan.warnings.extend(target.warnings.iter().map(|warning| format!("Not all writes are there: {warning}.")));
     plan.warnings.extend(warnings(&dry_run.promotion.indices).into_iter().map(|warning| format!("{name}: {warning}.")));

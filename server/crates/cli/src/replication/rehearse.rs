@@ -1,4 +1,4 @@
-//! `tandem replication rehearse`: opens and ends the branch of a group, schedules that, and shows the reports.
+//! `tandem dr drill` and `replication rehearse`: opens and ends the branch of a group, schedules that, and shows the reports.
 
 use super::operations::call_new;
 use super::{API, Group};
@@ -8,6 +8,7 @@ use crate::words::{counted, grouped, millis, parse_name, parse_time, quoted};
 use serde_json::Value;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::protection::PAIR_GROUP;
 use tandem_api::replication::{BranchActivityJson, RehearsalJson, RehearsalState, RehearsalsJson, WouldHaveLostJson};
 use tandem_api::text::non_negative;
 use tandem_common::Result;
@@ -15,16 +16,51 @@ use tandem_common::Result;
 /// How much longer than the timeout of a rehearsal its response may take.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(60);
 
+/// How a command names the group of a drill.
+pub(crate) trait GroupArgument: clap::Args + Sync {
+    fn name(&self) -> &str;
+
+    /// Returns the words of the command that ends the drill.
+    fn end_command(&self) -> String;
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct NamedGroup {
+    /// The group
+    #[arg(value_parser = parse_name)]
+    group: String,
+}
+
+impl GroupArgument for NamedGroup {
+    fn name(&self) -> &str {
+        &self.group
+    }
+
+    fn end_command(&self) -> String {
+        format!("replication rehearse end {}", quoted(&self.group))
+    }
+}
+
+// A pair has one group, which its owner need not name.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ThePair;
+
+impl GroupArgument for ThePair {
+    fn name(&self) -> &str {
+        PAIR_GROUP
+    }
+
+    fn end_command(&self) -> String {
+        "dr drill end".to_owned()
+    }
+}
+
 #[derive(Debug, clap::Subcommand)]
-pub(super) enum Rehearse {
-    /// Starts a DR drill: opens a branch of a group that this cluster follows
-    Start(Terms),
-    /// Deletes the branch of a group, and shows the report
-    End {
-        /// The group
-        #[arg(value_parser = parse_name)]
-        group: String,
-    },
+pub(crate) enum Rehearse<G: GroupArgument> {
+    /// Starts a DR drill: opens a branch of the indices that this cluster follows
+    Start(Terms<G>),
+    /// Deletes the branch, and shows the report
+    End(G),
     /// Lists the drills and the schedules
     List,
     /// Shows one report; exit code 3 if the drill has failed or found a problem
@@ -42,7 +78,7 @@ pub(super) enum Rehearse {
     /// Opens a branch at regular times
     Schedule {
         #[command(flatten)]
-        terms: Terms,
+        terms: Terms<G>,
         /// When, such as '0 3 * * sun'
         #[arg(long, value_name = "EXPRESSION")]
         cron: String,
@@ -50,19 +86,14 @@ pub(super) enum Rehearse {
         #[arg(long, value_name = "ZONE", default_value = "UTC")]
         timezone: String,
     },
-    /// Deletes the schedule of a group
-    Unschedule {
-        /// The group
-        #[arg(value_parser = parse_name)]
-        group: String,
-    },
+    /// Deletes the schedule
+    Unschedule(G),
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct Terms {
-    /// The group
-    #[arg(value_parser = parse_name)]
-    group: String,
+pub(crate) struct Terms<G: GroupArgument> {
+    #[command(flatten)]
+    group: G,
     /// What the names of the branch begin with
     #[arg(long, default_value = "rehearsal-")]
     prefix: String,
@@ -74,22 +105,22 @@ pub(super) struct Terms {
     open_within: Duration,
 }
 
-impl Terms {
+impl<G: GroupArgument> Terms<G> {
     fn body(&self) -> Value {
         let time = |time: Duration| format!("{}ms", time.as_millis());
         Value::from_iter([("prefix", self.prefix.clone()), ("ttl", time(self.ttl)), ("timeout", time(self.open_within))])
     }
 }
 
-impl Rehearse {
-    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+impl<G: GroupArgument> Rehearse<G> {
+    pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let (report_path, schedule_path) =
             (|id: &str| format!("{API}/_rehearsals/{}", segment(id)), |group: &str| Group::path(group, "_rehearsal/_schedule"));
         match self {
             Rehearse::Start(terms) => {
-                let (patient, path) = (api.within(terms.open_within + RESPONSE_MARGIN), Group::path(&terms.group, "_rehearsal"));
+                let (patient, path) = (api.within(terms.open_within + RESPONSE_MARGIN), Group::path(terms.group.name(), "_rehearsal"));
                 let opened = call_new(&patient, "POST", &path, Some(&terms.body())).await?;
-                let (mut page, end) = (report(&opened), api.command(&format!("replication rehearse end {}", quoted(&terms.group))));
+                let (mut page, end) = (report(&opened), api.command(&terms.group.end_command()));
                 page.gap();
                 page.line(&format!("Point the test application at the names that begin with {}. Afterwards: {end}", terms.prefix));
                 page.toned(
@@ -98,8 +129,8 @@ impl Rehearse {
                 );
                 output.print(&opened, &page);
             }
-            Rehearse::End { group } => {
-                let ended = call_new(api, "DELETE", &Group::path(group, "_rehearsal"), None).await?;
+            Rehearse::End(group) => {
+                let ended = call_new(api, "DELETE", &Group::path(group.name(), "_rehearsal"), None).await?;
                 output.print(&ended, &report(&ended));
             }
             Rehearse::List => {
@@ -117,10 +148,13 @@ impl Rehearse {
             Rehearse::Schedule { terms, cron, timezone } => {
                 let mut body = terms.body();
                 body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
-                output.print_line(&call_new::<Value>(api, "PUT", &schedule_path(&terms.group), Some(&body)).await?, "The schedule is set.");
+                output.print_line(
+                    &call_new::<Value>(api, "PUT", &schedule_path(terms.group.name()), Some(&body)).await?,
+                    "The schedule is set.",
+                );
             }
-            Rehearse::Unschedule { group } => {
-                output.print_line(&call_new::<Value>(api, "DELETE", &schedule_path(group), None).await?, "The schedule is deleted.");
+            Rehearse::Unschedule(group) => {
+                output.print_line(&call_new::<Value>(api, "DELETE", &schedule_path(group.name()), None).await?, "The schedule is deleted.");
             }
         }
         Ok(ExitCode::SUCCESS)
@@ -160,7 +194,8 @@ fn overview(all: &RehearsalsJson) -> Page {
 fn report(one: &RehearsalJson) -> Page {
     let mut page = Page::default();
     let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
-    page.line(&format!("Drill {} of the group {}, led by {}: {}", one.id, one.group, one.leader, one.status));
+    let subject = if one.group == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {}", one.group) };
+    page.line(&format!("Drill {} of {subject}, led by {}: {}", one.id, one.leader, one.status));
     page.line(&format!("Started at {}{by}.", one.started_at));
     if let Some(took) = one.opened_in_millis
         && let Some(branch) = &one.branch
@@ -198,7 +233,7 @@ fn report(one: &RehearsalJson) -> Page {
 
 fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
     if !lost.acknowledged_writes {
-        page.line("A failover would have lost no acknowledged write of the group.");
+        page.line("A failover would have lost no acknowledged write.");
     } else if !lost.leader_reachable {
         page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.");
     } else if !lost.lag_known {

@@ -94,7 +94,7 @@ fn total(all: &[RetiredJson]) -> String {
     format!("{} ({bound}{})", counted(all.len() as u64, "retired index"), format_bytes(bytes))
 }
 
-fn table(all: &[RetiredJson]) -> Page {
+pub(super) fn table(all: &[RetiredJson]) -> Page {
     let row = |one: RetiredJson| {
         let size = one.size_in_bytes.map(format_bytes).unwrap_or_default();
         (Tone::Plain, vec![one.id, one.index, one.group, size, one.retired_at, one.reason])

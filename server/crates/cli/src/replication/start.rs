@@ -99,7 +99,7 @@ impl Start {
             let names = listed(&existing.iter().map(String::as_str).collect::<Vec<_>>());
             plan.steps.push(format!("Bring what exists here to the leader's state by delta resync, if the two share a history: {names}."));
             plan.warnings.push("Such an index takes no more writes here.".to_owned());
-            plan.warnings.push(format!("Its writes that {} lacks are dropped, and kept for `tandem replication lost`.", self.from));
+            plan.warnings.push(format!("Its writes that {} lacks are dropped, and kept for `tandem dr lost-writes`.", self.from));
         }
         plan
     }

@@ -5,7 +5,7 @@ mod all;
 
 use super::operations;
 use super::side::Side;
-use super::{API, Follower, Group, Roles, Selection, follower, one_selection};
+use super::{API, FOLLOWER_ROLE, Follower, Group, LEADER_ROLE, Roles, Selection, follower, one_selection};
 use crate::api::Api;
 use crate::interruption::Interruption;
 use crate::output::{Output, Page, to_json};
@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::Named;
+use tandem_api::protection::PAIR_GROUP;
 use tandem_api::replication::{
     ContactJson, DetailsJson, LagJson, OperationJson, OperationKind, OperationState, OwnStatusJson, PairJson, PromotedShardJson,
     Reachability, ReplicationState, ResyncState, ShardStatusJson, StartMethod, StatusJson, SyncingJson,
@@ -51,6 +52,38 @@ pub(super) struct Switch {
     consent: Consent,
     #[command(flatten)]
     leader: LeaderTarget,
+}
+
+/// `tandem dr rejoin`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PairRejoin {
+    /// How long the copy may take
+    #[arg(long, default_value = "24h", value_name = "TIME", value_parser = words::parse_time)]
+    timeout: Duration,
+    /// Return once the rejoin has begun
+    #[arg(long)]
+    no_wait: bool,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl PairRejoin {
+    pub(crate) async fn run(&self, api: &Api, target: &Target, output: Output) -> Result<ExitCode> {
+        let switch = Switch {
+            selection: Selection { indices: Vec::new(), all: false },
+            group: Some(PAIR_GROUP.to_owned()),
+            from: None,
+            known_as: None,
+            timeout: self.timeout,
+            // A rejoin stops no writes at the leader.
+            drain_timeout: Duration::from_secs(60),
+            no_wait: self.no_wait,
+            roles: Roles { leader_role: LEADER_ROLE.to_owned(), follower_role: FOLLOWER_ROLE.to_owned() },
+            consent: self.consent.clone(),
+            leader: LeaderTarget::default(),
+        };
+        switch.run("_rejoin", api, target, output).await
+    }
 }
 
 /// The cluster that runs the operations, and the one that leads now if its URL is given.
@@ -128,9 +161,13 @@ impl Switch {
         let copied = names(planned, Some(StartMethod::Bootstrap));
         let fields = json!({"indices": all, "delta_resync": existing, "bootstrap": copied, "operation": planned});
         let mut plan = Plan { fields, ..Plan::default() };
-        let what = planned.group.as_deref().map_or_else(|| listed(&all), |name| format!("the group {name}"));
+        let what = match planned.group.as_deref() {
+            None => format!(": {}", listed(&all)),
+            Some(PAIR_GROUP) => ".".to_owned(),
+            Some(name) => format!(": the group {name}"),
+        };
         let does = if planned.r#type == OperationKind::Rejoin { "is to follow" } else { "takes over from" };
-        plan.subject.line(&format!("{here} {does} {there}: {what}"));
+        plan.subject.line(&format!("{here} {does} {there}{what}"));
         for (how, indices) in [("By delta resync", existing), ("Copied", copied)].into_iter().filter(|(_, indices)| !indices.is_empty()) {
             plan.subject.line(&format!("{how}: {}", listed(&indices)));
         }

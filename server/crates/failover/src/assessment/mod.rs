@@ -21,7 +21,7 @@ pub(crate) mod observations;
 pub(crate) mod pair;
 mod placement;
 pub(crate) mod preflight;
-mod problems;
+pub(crate) mod problems;
 pub(crate) mod replica;
 pub(crate) mod site;
 mod split_aliases;

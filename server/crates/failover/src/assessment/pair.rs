@@ -124,6 +124,9 @@ pub(crate) fn without_pair(state: &ClusterState, archive: ArchiveReport) -> Prot
     list.found.extend(archive.problems);
     let data_loss = match archive.summary.as_ref().and_then(|archive| archive.restorable_to.as_ref()) {
         Some(time) => data_loss::unknown(&format!("there is no standby, and the archive restores the state of {time}")),
+        None if witnessed.is_some() && state.indices.is_empty() => {
+            data_loss::unknown("a witness has no data, and knows nothing of the pair's")
+        }
         None => data_loss::all("there is no standby; only what snapshots or other followers hold would remain"),
     };
     with_headline(ProtectionStatus {

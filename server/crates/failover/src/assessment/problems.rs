@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use tandem_api::client::segment;
 use tandem_api::problem::Severity::{Critical, Unknown, Warning};
 use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
-use tandem_api::protection::ReplicaState;
+use tandem_api::protection::{PAIR_GROUP, ReplicaState};
 use tandem_api::text::{confirmed_request, counted, quoted};
 use tandem_cluster::lead::Objection;
 use tandem_common::settings::catalogue::ALONE_AFTER;
@@ -79,8 +79,13 @@ impl<'a> ProblemList<'a> {
         let cost = format!(
             "{former} takes the state of {new}. Writes that only {former} has are set aside as lost writes, which can be replayed."
         );
-        self.command(former, &format!("replication rejoin --group {}", quoted(group)), Some(&cost));
+        self.command(former, &rejoin_command(group), Some(&cost));
     }
+}
+
+/// Returns the words of the command that makes a former leader follow.
+pub(crate) fn rejoin_command(group: &str) -> String {
+    if group == PAIR_GROUP { "dr rejoin".to_owned() } else { format!("replication rejoin --group {}", quoted(group)) }
 }
 
 /// Whether a problem is work under way.
@@ -145,7 +150,11 @@ impl Finder<'_> {
             Leadership::NoQuorum => {
                 let message =
                     format!("{here} takes no writes to the group {name}, because neither {peer} nor the witness renews its lease");
-                let advice = format!("Bring back {peer} or the witness. {peer} may lead by now, so do not force {here} before you know.");
+                let mut advice =
+                    format!("Bring back {peer} or the witness. {peer} may lead by now, so do not force {here} before you know.");
+                if name == PAIR_GROUP {
+                    advice.push_str(" If it does not, `tandem dr lead-alone` shows how.");
+                }
                 self.list.add(Critical, "lead_lost", &message, &advice);
             }
             Leadership::Deposed => {

@@ -132,7 +132,7 @@ impl SiteReport {
         let mut list = ProblemList::new(&here);
         let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(pending, "lost write"));
         list.add(Note, "lost_writes", &message, "Look at them, then replay them into the leader or discard them.");
-        list.command(&here, "replication lost", None);
+        list.command(&here, "dr lost-writes", None);
         self.problems.extend(list.found);
     }
 }
@@ -155,7 +155,7 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
         list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
         if state.deleted_indices().next().is_some() {
             let cost = format!("The deleted indices that {here} still keeps can no longer be restored.");
-            list.command(here, "replication deleted purge '*'", Some(&cost));
+            list.command(here, "dr undelete purge '*'", Some(&cost));
         }
     }
     let members = state.members_of(group).into_iter();
@@ -223,7 +223,7 @@ fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, se
         let message = format!("retired indices take up disk space in {here}: {}", named(&retired, retired.len()));
         let cost = format!("Deletes every retired index of {here} for good. The other cluster may have no copy of them.");
         list.add(Note, "retired_index", &message, "Restore what you need of them, and purge the rest.");
-        list.command(here, "replication retired purge '*'", Some(&cost));
+        list.command(here, "dr undelete purge '*' --retired", Some(&cost));
     }
     let Ok(survey) = seen.group_survey(group) else { return };
     let stranded = coverage::in_standby(state, group, &survey.indices, seen.is_shown);

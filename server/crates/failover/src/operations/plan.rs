@@ -126,7 +126,7 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
     }
     let mut warnings = found.warnings;
     if found.may_drop {
-        let dropped = format!("Writes of {here} that never reached {there} are dropped, and kept for `tandem replication lost`.");
+        let dropped = format!("Writes of {here} that never reached {there} are dropped, and kept for `tandem dr lost-writes`.");
         warnings.push(("dropped_writes", dropped));
         if operation.scope.group().is_some() {
             warnings.push(("retired_indices", format!("Indices of the group that {there} does not have are retired.")));

@@ -4,6 +4,7 @@ use super::peer::ReachedPeer;
 use super::{RunMode, current_state, follow_up, permitted_group};
 use crate::assessment::election::advice_without_successor;
 use crate::assessment::labels::ClusterLabels;
+use crate::assessment::problems::rejoin_command;
 use crate::groups::{GroupPromotion, PromotedGroup};
 use crate::operations::{self, OperationRequest, Selection};
 use crate::peers::calls::{self, CALL_LIMIT, Describe};
@@ -14,7 +15,7 @@ use std::time::Duration;
 use tandem_api::pair_operations::PairOperationState::{self, Done, Planned, Running};
 use tandem_api::pair_operations::{FailoverRequest, PairOperation, SwitchoverRequest};
 use tandem_api::problem::Remedy;
-use tandem_api::text::{counted, quoted};
+use tandem_api::text::counted;
 use tandem_common::units::format_time;
 use tandem_common::{Action, Context, Error, Result, wait_until};
 use tandem_following::CcrServices;
@@ -95,15 +96,11 @@ fn response(state: &ClusterState, progress: PairOperationState, summary: String)
     PairOperation { to: Some(state.cluster_uuid.clone()), ..PairOperation::new(progress, summary) }
 }
 
-fn rejoin_command(group: &Group) -> String {
-    format!("replication rejoin --group {}", quoted(&group.name))
-}
-
 /// Answers for a cluster that does not follow: it leads already, or is a former leader that has yet to rejoin.
 async fn without_following(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<PairOperation> {
     let here = ClusterLabels::new(state, &group.peer).here;
     let not_following = || {
-        let (other, rejoin) = (&group.peer.name, rejoin_command(group));
+        let (other, rejoin) = (&group.peer.name, rejoin_command(&group.name));
         Err(Error::illegal_argument(format!("cluster [{here}] does not follow [{other}] yet. At {here}: tandem {rejoin}")))
     };
 
@@ -293,5 +290,5 @@ fn rejoin_advice(state: &ClusterState, group: &Group) -> Option<Remedy> {
     }
     let former = ClusterLabels::new(state, &group.peer).peer;
     let advice = format!("Keep clients away from {former}, and make it the standby as soon as it runs.");
-    Some(follow_up(advice, &former, &group.peer.uuid, &[rejoin_command(group)]))
+    Some(follow_up(advice, &former, &group.peer.uuid, &[rejoin_command(&group.name)]))
 }

@@ -29,7 +29,7 @@ use tandem_state::command::groups::{GroupCommand, RemovePair};
 use tandem_state::pause_cause::PauseCause;
 
 /// The name of the group.
-const GROUP: &str = "standby";
+const GROUP: &str = tandem_api::protection::PAIR_GROUP;
 /// What needs a full administrator, for the refusal.
 const PRIVILEGE: &str = "protecting a cluster";
 

@@ -132,7 +132,7 @@ impl Request {
             ),
             (Some(own), Some(other)) if own.peer.uuid == self.standby.cluster_uuid => {
                 let (new, old) = if own.promotions > other.promotions { (leader, standby) } else { (standby, leader) };
-                format!("{new} has taken over, and {old} does not follow it yet. At {old}: tandem replication rejoin --group {GROUP}")
+                format!("{new} has taken over, and {old} does not follow it yet. At {old}: tandem dr rejoin")
             }
             (_, Some(_)) => format!("{standby} leads the group {GROUP}, so it cannot become a standby; name it first."),
             (_, None) if self.leader.facts.indices == 0 && self.standby.facts.indices > 0 => {
@@ -177,7 +177,7 @@ mod tests {
             (leads("west", 0), follows("east"), "east", None),
             (follows("west"), leads("east", 1), "west", None),
             (leads("lost", 0), None, "east", None),
-            (leads("west", 0), leads("east", 1), "east", Some("At east: tandem replication rejoin")),
+            (leads("west", 0), leads("east", 1), "east", Some("At east: tandem dr rejoin")),
             (None, leads("lost", 1), "east", Some("name it first")),
             (None, follows("lost"), "east", Some("promote west")),
             (follows("north"), None, "east", Some("a third cluster")),

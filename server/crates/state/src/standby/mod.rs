@@ -88,11 +88,7 @@ impl ClusterState {
     /// `cluster_block_exception` if this cluster is a standby.
     pub fn refuse_on_standby(&self, what: &str) -> Result<()> {
         let Some(group) = self.followed_standby_group() else { return Ok(()) };
-        let (leader, group) = (&group.peer.name, &group.name);
-        let reason = format!(
-            "{what} cannot be changed here: this cluster is the standby of [{leader}]. Make the change there, or promote replication group \
-             [{group}]"
-        );
+        let reason = format!("{what} cannot be changed here: this cluster is the standby of [{}]. Make the change there", group.peer.name);
         Err(Error::named("cluster_block_exception", 403, reason))
     }
 

@@ -1,4 +1,4 @@
-//! `tandem replication lost`: the writes and definitions that this cluster gave up.
+//! `tandem dr lost-writes`: the writes and definitions that this cluster gave up.
 
 mod batches;
 mod pages;
@@ -16,7 +16,7 @@ use tandem_api::replication::{LostListJson, LostNodeJson, LostPageJson, LostPurg
 use tandem_common::Result;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct Lost {
+pub(crate) struct Lost {
     #[command(subcommand)]
     verb: Option<Verb>,
 }
@@ -99,7 +99,7 @@ struct Replay {
 }
 
 impl Lost {
-    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+    pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let listing: LostListJson = call_new(api, "GET", &path_of(None), None).await?;
         let pending_of = |index: &str| listing.indices.iter().find(|one| one.index == index).map_or(0, |one| one.pending);
         match self.verb.as_ref().unwrap_or(&Verb::List) {
@@ -148,7 +148,7 @@ impl Show {
         page.gap();
         if let Some(next) = response.next.as_deref() {
             let settled = if self.include_settled { " --include-settled" } else { "" };
-            let words = format!("replication lost show {} --size {}{settled} --after {}", quoted(&self.index), self.size, quoted(next));
+            let words = format!("dr lost-writes show {} --size {}{settled} --after {}", quoted(&self.index), self.size, quoted(next));
             page.line(&format!("More: {}", api.command(&words)));
         } else if response.writes.is_empty() {
             page.line("None is pending.");
@@ -209,14 +209,14 @@ impl Replay {
 /// Adds the command that shows the lost writes of a cluster, if any wait for a person.
 pub(super) async fn add_reminder(api: &Api, page: &mut Page) {
     let Ok(listing) = api.read::<LostListJson>(&path_of(None)).await else {
-        page.toned(Tone::Warning, &format!("Lost writes were not checked: {}", api.command("replication lost")));
+        page.toned(Tone::Warning, &format!("Lost writes were not checked: {}", api.command("dr lost-writes")));
         return;
     };
     let writes: u64 = listing.indices.iter().map(|one| one.pending).sum();
     let definitions = listing.definitions.len() as u64;
     if writes + definitions > 0 {
         let (writes, definitions) = (counted(writes, "lost write"), counted(definitions, "definition"));
-        page.toned(Tone::Warning, &format!("{writes} and {definitions} can be brought back: {}", api.command("replication lost")));
+        page.toned(Tone::Warning, &format!("{writes} and {definitions} can be brought back: {}", api.command("dr lost-writes")));
     }
     pages::add_retired(page, api, &listing);
 }

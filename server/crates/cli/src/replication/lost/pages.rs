@@ -24,16 +24,12 @@ pub(super) fn listing(api: &Api, listing: &LostListJson) -> Page {
     page.table(&["INDEX", ">PENDING", ">REPLAYED", ">DISCARDED", ">DAMAGED", "SAVED"], &indices.iter().map(row).collect::<Vec<_>>());
     page.gap();
     if let Some(first) = indices.iter().find(|one| one.pending > 0) {
-        page.line(&format!("To see them: {}", api.command(&format!("replication lost show {}", quoted(&first.index)))));
-        page.line(&format!("To bring them back: {}", api.command("replication lost replay")));
+        page.line(&format!("To see them: {}", api.command(&format!("dr lost-writes show {}", quoted(&first.index)))));
+        page.line(&format!("To bring them back: {}", api.command("dr lost-writes replay")));
     }
     add_retired(&mut page, api, listing);
     if !definitions.is_empty() {
-        page.line(&format!(
-            "{} given up: {}",
-            counted(definitions.len() as u64, "definition"),
-            api.command("replication lost definitions")
-        ));
+        page.line(&format!("{} given up: {}", counted(definitions.len() as u64, "definition"), api.command("dr lost-writes definitions")));
     } else if indices.is_empty() && listing.retired.is_empty() {
         let scope = if listing.failures.is_empty() { "This cluster has" } else { "The nodes that answer have" };
         page.line(&format!("{scope} no lost writes that you may read. After a failover, they are in the former leader."));
@@ -48,7 +44,7 @@ pub(super) fn add_retired(page: &mut Page, api: &Api, listing: &LostListJson) {
         let index = &one.index;
         page.toned(Tone::Warning, &format!("{index} is retired whole, with its lost writes: {}", one.reason));
         let name = format!("recovered-{}", index.trim_start_matches('.'));
-        let restore = format!("replication retired restore {} --as {}", quoted(&one.id), quoted(&name));
+        let restore = format!("dr undelete restore {} --as {}", quoted(&one.id), quoted(&name));
         page.line(&format!("  To open it: {}", api.command(&restore)));
     }
     if !retired.is_empty() {
@@ -83,8 +79,8 @@ pub(super) fn definitions(api: &Api, all: &[LostDefinitionJson]) -> Page {
             None if is_conflict => " --overwrite".to_owned(),
             _ => String::new(),
         };
-        page.line(&format!("  {verb} {}", api.command(&format!("replication deleted restore {id}{overwrite}"))));
-        page.line(&format!("  purge:   {}", api.command(&format!("replication deleted purge {id}"))));
+        page.line(&format!("  {verb} {}", api.command(&format!("dr undelete restore {id}{overwrite}"))));
+        page.line(&format!("  purge:   {}", api.command(&format!("dr undelete purge {id}"))));
     }
     if all.is_empty() {
         page.line("No definition was given up.");
@@ -134,7 +130,7 @@ pub(super) fn problems(report: &LostReplayJson) -> Page {
     page.gap();
     let more = (report.conflicts + report.failed).saturating_sub(writes.len() as u64);
     if more > 0 {
-        page.line(&format!("({} more; `replication lost show` has all)", grouped(more)));
+        page.line(&format!("({} more; `dr lost-writes show` has all)", grouped(more)));
     }
     for one in &report.errors {
         page.toned(Tone::Bad, &format!("{}: {}", one.index, one.error.reason()));

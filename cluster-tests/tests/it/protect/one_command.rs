@@ -1,0 +1,65 @@
+//! The life of a pair under `tandem dr`, for an owner who has saved contexts and never names a group.
+
+use super::operator::Operator;
+use super::{Clusters, LIMIT, write};
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+#[test]
+#[ignore = "ci"]
+fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
+    let clusters = Clusters::start(TestNode::secure);
+    let Clusters { east, west, witness, .. } = &clusters;
+    let operator = Operator::new(&[east, west, witness]);
+    let tandem = |words: &str| operator.shell(&format!("tandem {words}"));
+    write(east, 201, "/orders/_doc/1");
+    tandem(&format!("protect {} {}/ --witness {} --without-standby continue", east.url(), west.url(), witness.url())).ends_with(0);
+    operator.wait_until_protected();
+    tandem(&format!("dr status --url {}", west.url())).says(&["west (this cluster)"]);
+    tandem(&format!("dr status --url {} --user admin:wrong", west.url())).ends_with(1).says(&["wants a user and password"]);
+    // Another name for the same node gets neither the authority nor the password.
+    tandem(&format!("dr status --url {}", west.url().replace("127.0.0.1", "localhost"))).ends_with(1);
+    tandem("dr status --context witness").says(&["a witness has no data"]);
+
+    tandem("dr drill start --prefix drill- --context west").ends_with(0).says(&["of the pair", "tandem dr drill end --context west"]);
+    west.must(200, "GET", "/drill-orders/_doc/1", None);
+    tandem("dr drill end --context west").ends_with(0);
+
+    east.must(200, "DELETE", "/orders", None);
+    eventually(LIMIT, "the standby lists the index", || tandem("dr undelete --context west").printed.contains(" orders "));
+    tandem("dr undelete restore orders --as saved --context west").ends_with(0);
+    west.must(200, "GET", "/saved/_doc/1", None);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
+    let clusters = Clusters::start(|_| ());
+    let operator = Operator::protecting(&clusters, "--async");
+    let restore = "tandem archive restore vault --indices 'orders*' --at '5 minutes ago' --yes";
+
+    operator.shell(&format!("{restore} --context west")).ends_with(1).says(&["west is the standby", &format!("{restore} --context east")]);
+    operator.shell("tandem context use west").ends_with(0);
+    // There is no such repository, and the advice for that names the cluster that was asked.
+    operator.shell(restore).ends_with(1).says(&["goes to the leader east", "LOCATION --context east"]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_leader_without_both_others_leads_alone_only_if_two_leaders_are_accepted() {
+    let mut clusters = Clusters::start(|_| ());
+    let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
+    let lead_alone = |options: &str| operator.shell(&format!("tandem dr lead-alone --yes {options}"));
+    lead_alone("--accept-two-leaders --context west").ends_with(1).says(&["west does not lead"]);
+    lead_alone("--accept-two-leaders --context east").ends_with(1).says(&["east reaches west"]);
+
+    let Clusters { east, west, witness, .. } = &mut clusters;
+    west.kill();
+    witness.kill();
+    let says_both_are_lost = || operator.shell("tandem dr status --context east").printed.contains("tandem dr lead-alone");
+    eventually(LIMIT, "the status names the command", says_both_are_lost);
+    lead_alone("--context east").ends_with(4).says(&["Make certain that west has not taken over"]);
+    write(east, 503, "/orders/_doc/2?timeout=1s");
+
+    lead_alone("--accept-two-leaders --context east").ends_with(0).says(&["--without-standby stop"]);
+    write(east, 201, "/orders/_doc/2");
+}
