@@ -56,7 +56,8 @@ fn a_sample_has_the_requests_of_its_interval() {
         node.must(200, "GET", HISTORY, None)["nodes"][0]["figures"].take()
     };
     let figures = eventually_seen(LIMIT, "a sample", look, |figures| figures["resident_bytes"][0].is_number());
-    for name in ["searches_per_second", "search_latency_millis", "writes_per_second", "write_latency_millis", "disk_available_bytes"] {
+    let latencies = ["search_latency_millis", "search_latency_p50_millis", "write_latency_millis", "write_latency_p99_millis"];
+    for name in latencies.into_iter().chain(["searches_per_second", "writes_per_second", "disk_available_bytes"]) {
         assert!(figures[name][0].as_f64().unwrap() > 0.0, "{name}: {figures}");
     }
 }

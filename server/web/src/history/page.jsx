@@ -20,13 +20,20 @@ import { MissingNodes, PeriodTabs, queryOf } from "./period.jsx";
 const POLL_MILLIS = 30_000;
 const number = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 }).format;
 
+/** @param {number} millis */
+const latency = (millis) => `${number(millis)} ms`;
+
 /** @type {import("./chart.jsx").Figure[]} */
 const FIGURES = [
   { key: "searches_per_second", title: "Searches per second", format: number },
-  { key: "search_latency_millis", title: "Mean search latency", format: (value) => `${number(value)} ms` },
+  { key: "search_latency_millis", title: "Mean search latency", format: latency },
+  { key: "search_latency_p50_millis", title: "Median search latency", format: latency },
+  { key: "search_latency_p99_millis", title: "Search latency, 99th percentile", format: latency },
   { key: "failed_requests", title: "Failed requests (429, 5xx)", format: number },
   { key: "writes_per_second", title: "Documents written per second", format: number },
-  { key: "write_latency_millis", title: "Mean write latency", format: (value) => `${number(value)} ms` },
+  { key: "write_latency_millis", title: "Mean write latency", format: latency },
+  { key: "write_latency_p50_millis", title: "Median write latency", format: latency },
+  { key: "write_latency_p99_millis", title: "Write latency, 99th percentile", format: latency },
   { key: "failed_writes", title: "Documents not written", format: number },
   { key: "lag_seconds", title: "Replication lag", format: seconds },
   { key: "cpu_percent", title: "CPU, of one core", format: (value) => `${number(value)} %` },

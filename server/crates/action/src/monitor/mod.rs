@@ -5,6 +5,7 @@ pub mod cluster_state;
 pub mod disk_watch;
 pub mod health;
 pub mod hot_threads;
+mod latencies;
 pub mod listing;
 pub mod map_watch;
 pub mod metric_history;

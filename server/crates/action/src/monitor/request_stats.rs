@@ -1,5 +1,6 @@
 //! Statistics of the requests that a node coordinates.
 
+use super::latencies::Latencies;
 use crate::vectors::VectorQueries;
 use crate::write::WriteResult;
 use crate::write::bulk::BulkItemResponse;
@@ -27,7 +28,10 @@ pub struct RequestStats {
 
 /// The live counters behind [`RequestStats`].
 #[derive(Debug, Default)]
-pub struct RequestCounter(Mutex<RequestStats>);
+pub struct RequestCounter {
+    stats: Mutex<RequestStats>,
+    pub(super) search_latencies: Latencies,
+}
 
 /// Counts a search as running until it is dropped.
 pub struct RunningSearch<'a> {
@@ -37,11 +41,11 @@ pub struct RunningSearch<'a> {
 
 impl RequestCounter {
     pub(super) fn get(&self) -> RequestStats {
-        self.0.lock().clone()
+        self.stats.lock().clone()
     }
 
     pub(crate) fn count_writes(&self, items: &[BulkItemResponse]) {
-        let mut stats = self.0.lock();
+        let mut stats = self.stats.lock();
         for item in items {
             let status = match &item.outcome {
                 Ok(written) if written.result == WriteResult::NotFound => 404,
@@ -53,12 +57,12 @@ impl RequestCounter {
     }
 
     pub(crate) fn count_vector_queries(&self, add: &dyn Fn(&mut VectorQueries)) {
-        add(&mut self.0.lock().vector_queries);
+        add(&mut self.stats.lock().vector_queries);
     }
 
     /// Records the start of a search.
     pub fn begin_search(&self) -> RunningSearch<'_> {
-        self.0.lock().searches_running += 1;
+        self.stats.lock().searches_running += 1;
         RunningSearch { counter: self, began: clock::now() }
     }
 }
@@ -66,7 +70,8 @@ impl RequestCounter {
 impl Drop for RunningSearch<'_> {
     fn drop(&mut self) {
         let took = clock::now().saturating_duration_since(self.began);
-        let mut stats = self.counter.0.lock();
+        self.counter.search_latencies.add(took);
+        let mut stats = self.counter.stats.lock();
         stats.searches_running -= 1;
         stats.searches += 1;
         stats.search_time += took;

@@ -9,6 +9,7 @@ mod samples;
 pub use events::HistoryEvent;
 pub use samples::{FIGURES, INTERVAL_MILLIS};
 
+use super::latencies::Latencies;
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
@@ -71,6 +72,7 @@ pub struct MetricHistory {
     failed_requests: AtomicU64,
     write_requests: AtomicU64,
     write_micros: AtomicU64,
+    write_latencies: Latencies,
 }
 
 impl MetricHistory {
@@ -84,6 +86,7 @@ impl MetricHistory {
     pub(crate) fn count_write(&self, took: Duration) {
         self.write_requests.fetch_add(1, Ordering::Relaxed);
         self.write_micros.fetch_add(took.as_micros() as u64, Ordering::Relaxed);
+        self.write_latencies.add(took);
     }
 
     pub(crate) fn between(&self, from: i64, to: i64) -> NodeHistory {

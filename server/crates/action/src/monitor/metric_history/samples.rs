@@ -13,7 +13,7 @@ use tandem_common::outside::Outside;
 pub const INTERVAL_MILLIS: i64 = 30_000;
 
 /// The names of a sample's values. They are stored by position, so a new one goes last.
-pub const FIGURES: [&str; 11] = [
+pub const FIGURES: [&str; 15] = [
     "searches_per_second",
     "search_latency_millis",
     "writes_per_second",
@@ -25,7 +25,13 @@ pub const FIGURES: [&str; 11] = [
     "heap_bytes",
     "resident_bytes",
     "disk_available_bytes",
+    "search_latency_p50_millis",
+    "search_latency_p99_millis",
+    "write_latency_p50_millis",
+    "write_latency_p99_millis",
 ];
+/// The percentiles among the [`FIGURES`].
+const PERCENTS: [u64; 2] = [50, 99];
 
 /// Sampling goes on while a stalled disk holds the threads of the blocking pool.
 static PROBES: Outside = Outside::new("history-probe", 2, 1);
@@ -90,6 +96,8 @@ pub(super) async fn record(services: Services, data: PathBuf, lag: LagReader) {
         let counters = Counters::read(&services);
         let mut values = counters.since(&before, seconds);
         before = counters;
+        let percentiles =
+            [&services.requests.search_latencies, &services.metric_history.write_latencies].map(|all| all.take_percentiles(PERCENTS));
 
         let machine = Arc::clone(&services.machine);
         let stats = PROBES.run("machine", PROBE_TIMEOUT, move || machine.stats()).await.ok();
@@ -103,6 +111,7 @@ pub(super) async fn record(services: Services, data: PathBuf, lag: LagReader) {
             stats.map(|stats| stats.resident as f32),
             space.map(|space| space.available as f32),
         ]);
+        values.extend(percentiles.into_iter().flatten());
         cpu_millis_before = cpu_millis;
         services.metric_history.add(NodeHistory { samples: [(time_millis, values)].into(), events: Vec::new() });
     }
