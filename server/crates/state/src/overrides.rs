@@ -78,11 +78,19 @@ impl IndexMetadata {
     }
 }
 
-/// Returns the settings of a `leader` about the placement of its shards that a follower with these `overrides` does not have. Pure.
-pub(crate) fn placement_of_leader(leader: &Settings, overrides: &Settings) -> Settings {
+/// Returns the settings of a `leader` that a follower with these `settings` and `overrides` only shows: those about the placement of its
+/// shards, and its own overrides. Null stands for one that the leader lacks. Pure.
+pub(crate) fn only_shown(leader: &IndexMetadata, settings: &Settings, overrides: &Settings) -> Settings {
     let own_filters = overridden(overrides);
-    let differing = leader.iter().filter(|(key, _)| is_about_own_nodes(key, &own_filters));
-    differing.map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    let is_leaders_own = |key: &str| leader.own_filters.iter().any(|own| pattern::matches(own, key));
+    let lacking = settings.iter().filter(|(key, _)| is_leaders_own(key)).map(|(key, _)| (key.to_owned(), SettingValue::Null));
+    let mut shown: Settings = lacking.collect();
+
+    let differing = leader.settings.iter().filter(|(key, _)| is_leaders_own(key) || is_about_own_nodes(key, &own_filters));
+    for (key, value) in differing.chain(leader.overridden_values.iter()) {
+        shown.insert(key, value.clone());
+    }
+    shown
 }
 
 /// Whether a follower's value of a setting, if it has one, is about its own nodes, and says nothing about the leader's.

@@ -45,12 +45,8 @@ fn remember_replaced_values(state: &mut ClusterState, name: &str, leader: &Index
 }
 
 fn remember_leader_placement(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
-    let Some(entry) = state.replications.get_mut(name) else { return };
-    let mut placement = crate::overrides::placement_of_leader(&leader.settings, &entry.overrides);
-    for (key, value) in leader.overridden_values.iter() {
-        placement.insert(key, value.clone());
-    }
-
+    let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get_mut(name)) else { return };
+    let placement = crate::overrides::only_shown(leader, &index.settings, &entry.overrides);
     if entry.taken.as_ref().is_some_and(|taken| taken.leader_placement != placement)
         && let Some(taken) = &mut Arc::make_mut(entry).taken
     {
