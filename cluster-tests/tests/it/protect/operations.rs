@@ -101,7 +101,7 @@ fn without_a_witness_a_failover_says_how_the_former_leader_rejoins() {
     write(&east, 201, "/orders/_doc/1");
     at(&east, &format!("protect {} {} --async", east.url(), west.url())).ends_with(0);
     east.kill();
-    at(&west, "dr failover --yes").ends_with(0).says(&["Nothing stops east", "tandem dr rejoin"]);
+    at(&west, "dr failover --yes").ends_with(0).says(&["While it cannot reach west, both clusters may take writes", "tandem dr rejoin"]);
     east.restart();
     at(&west, "dr switchover --yes").ends_with(1).says(&["does not follow"]);
     at(&west, "dr remove --yes").ends_with(4).says(&["should rejoin first"]);

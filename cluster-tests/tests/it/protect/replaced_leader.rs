@@ -53,11 +53,13 @@ fn the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair()
     operator.commands("dr status --context east", "has replaced east");
 
     west.kill();
+    east.kill();
     east.restart();
     write(east, 503, "/orders/_doc/late?timeout=6s");
 
     operator.shell("tandem dr remove --accept-data-loss --yes --context east").ends_with(0);
     west.restart();
+    east.kill();
     east.restart();
     write(east, 201, "/orders/_doc/separate");
     east.must(200, "GET", "/orders/_doc/only-east", None);
@@ -87,6 +89,7 @@ fn a_leader_that_starts_without_its_standby_leads() {
     Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;
     west.kill();
+    east.kill();
     east.restart();
     write(east, 201, "/orders/_doc/2");
     wait_until_leading(&east.client());
