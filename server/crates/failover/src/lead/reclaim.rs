@@ -76,3 +76,11 @@ fn first_silent_epoch(services: &CcrServices, seat: Seat<'_>, id: &str) -> u64 {
     }
     *epoch
 }
+
+/// Drops the claim that a switchover may have left when its node died. It would let this cluster win an epoch and then promote nothing.
+#[tandem_common::boxed]
+pub(crate) async fn drop_claim(services: &CcrServices, group: &str) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(seat) = state.seat(group).filter(|seat| seat.lead.is_claimed && state.followed_group(group).is_ok()) else { return Ok(()) };
+    commit(services, &background(COMMIT_TIMEOUT), &seat.lead.id, Change::Claim(false)).await.map(drop)
+}

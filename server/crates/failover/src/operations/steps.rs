@@ -1,6 +1,7 @@
 //! Operations as a workflow: what each step does, how long it may wait, and which errors end it.
 
 use super::{ACTION, Attempt, change, follow, handover, rebuilt, switch};
+use crate::lead;
 use crate::peers::calls::{self, Abandon};
 use crate::workflow::{ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
 use futures::future::BoxFuture;
@@ -98,6 +99,12 @@ async fn attempt_step(services: &CcrServices, operation: &Operation, waited: Dur
 
 /// Tells the leader that an operation has failed or was cancelled, so that it takes writes when a client sees the end.
 async fn retreat(services: &CcrServices, operation: &Operation) -> Attempt {
+    if let Some(group) = operation.scope.group().filter(|_| operation.has_done(Step::Drain))
+        && let Err(error) = lead::reclaim::drop_claim(services, group).await
+    {
+        log::warn!(id = operation.id, %error, "the claim of a switchover that has ended stays until it expires");
+    }
+
     let may_have_fenced = operation.has_done(Step::StopWrites) || operation.steps.get(operation.position) == Some(&Step::StopWrites);
     if operation.kind != Kind::Handover
         && may_have_fenced
