@@ -577,8 +577,13 @@ pub(crate) struct Progress {
 impl Progress {
     /// Checks the order of the checkpoints, in builds with debug assertions. Call it after each change of one.
     pub(crate) fn assert_ordered(&self) {
-        debug_assert!(self.local <= self.written, "an operation is durable before it is written: {self:?}");
         debug_assert!(self.global <= self.local, "an operation is committed that this copy lacks: {self:?}");
+        self.assert_ordered_during_sync();
+    }
+
+    /// The same for a caller that may run after a sync has told the tracker of the local checkpoint, and before it has published that.
+    pub(crate) fn assert_ordered_during_sync(&self) {
+        debug_assert!(self.local <= self.written, "an operation is durable before it is written: {self:?}");
         debug_assert!(self.global <= self.confirmed, "an operation is committed that an in-sync copy lacks: {self:?}");
     }
 }

@@ -124,7 +124,7 @@ impl Inner {
                 progress.confirmed = progress.confirmed.max(confirmed);
                 progress.global = progress.global.max(global);
                 progress.copied = copied;
-                progress.assert_ordered();
+                progress.assert_ordered_during_sync();
                 changed
             });
             (outcome, moved)
