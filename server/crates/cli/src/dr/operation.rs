@@ -46,7 +46,7 @@ impl Operator {
             while latest.state != PairOperationState::Done {
                 let label = if latest.state == PairOperationState::Running { latest.summary } else { "switching over".to_owned() };
                 let request = SwitchoverRequest { to: latest.to, operation: latest.operation };
-                latest = self.send(&label, "POST", "_switchover", Some(to_json(&request))).await?;
+                latest = self.send(&label, "POST", "_switchover", Some(to_json(&request))).await.map_err(with_open_outcome)?;
             }
             self.print(&latest);
         }
@@ -132,4 +132,14 @@ impl Operator {
         }
         self.output.print(outcome, &page);
     }
+}
+
+/// Says that a switchover may have gone either way, if the error is that a cluster was lost.
+fn with_open_outcome(error: Error) -> Error {
+    if error.status() < 500 && !error.is_unreachable_or_timeout() {
+        return error;
+    }
+    let reason =
+        format!("a cluster stopped answering during the switchover: {error}\n`tandem dr status` at either cluster says who leads now.");
+    Error::named(error.type_name(), error.status(), reason)
 }

@@ -101,7 +101,8 @@ async fn without_following(services: &CcrServices, state: &ClusterState, group: 
     let here = ClusterLabels::new(state, &group.peer).here;
     let not_following = || {
         let (other, rejoin) = (&group.peer.name, rejoin_command(&group.name));
-        Err(Error::illegal_argument(format!("cluster [{here}] does not follow [{other}] yet. At {here}: tandem {rejoin}")))
+        let way_out = advice_without_successor(&here, other);
+        Err(Error::illegal_argument(format!("cluster [{here}] does not follow [{other}] yet. At {here}: tandem {rejoin}\n{way_out}")))
     };
 
     if group.is_replaced() {

@@ -6,6 +6,7 @@
 use super::Group;
 use crate::ClusterState;
 use crate::lead::{Blocked, LEAD_BLOCK};
+use crate::standby::SAVED_OBJECTS_INDEX;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::Error;
@@ -78,7 +79,9 @@ impl ClusterState {
             let Some((blocked, description)) = group.replacement_refusal() else { continue };
             if self.indices.get(name).map_or_else(|| group.covers_name(name), |index| group.covers(index)) {
                 let block = BlockReason { id: LEAD_BLOCK, description, status_name: "SERVICE_UNAVAILABLE".into(), leader: None };
-                return Err((blocked, Error::ClusterBlock { index: Some(name.to_owned()), blocks: vec![block], status: 503 }));
+                // That name stands for all that a standby takes, such as users and templates.
+                let index = (name != SAVED_OBJECTS_INDEX).then(|| name.to_owned());
+                return Err((blocked, Error::ClusterBlock { index, blocks: vec![block], status: 503 }));
             }
         }
         Ok(())
