@@ -123,7 +123,7 @@ scenarios:
       - {do: PUT /create-a?wait_for_active_shards=3, body: {settings: {auto_expand_replicas: 0-1}}, status: 400}
       - {do: PUT /create-a, body: {settings: {write.wait_for_active_shards: 3}}, status: 400, error: {type: illegal_argument_exception}}
       - {do: HEAD /create-a, status: 404}
-      - {do: PUT /create-a?wait_for_active_shards=2&timeout=10ms, body: {settings: {auto_expand_replicas: 0-1}}, status: 200, match: {shards_acknowledged: false}}
+      - {do: PUT /create-a?wait_for_active_shards=2&timeout=2s, body: {settings: {auto_expand_replicas: 0-1}}, status: 200, match: {shards_acknowledged: false}}
 
   - name: bad parameters are refused
     steps:
