@@ -235,6 +235,11 @@ impl ClusterService {
         self.lease.overdue_for(self.lateness.probe_allowance() + self.slow_disk_allowance())
     }
 
+    /// Returns within a few seconds if this node has long been out of touch, and otherwise once it is.
+    pub async fn until_long_out_of_touch(&self) {
+        self.lease.overdue.notified().await;
+    }
+
     /// Returns the cluster manager, if one is known.
     pub fn manager(&self) -> Option<DiscoveryNode> {
         let leader = self.raft.leader()?;

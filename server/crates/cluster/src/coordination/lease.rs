@@ -15,7 +15,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Action, Context, ErrorKind, NodeId, Result, Tasks, log};
 use tandem_proto::cluster as wire;
 use tandem_state::NODE_LEASE;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// How often the lease is renewed. A failed renewal is retried sooner.
 const RENEW_INTERVAL: Duration = Duration::from_secs(1);
@@ -24,6 +24,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(30);
 const FRESH_FOR: Duration = Duration::from_secs(4);
 /// A node whose last renewal is older may have been removed. Fault detection with its default settings takes no less.
 const IN_TOUCH_FOR: Duration = Duration::from_millis(1_500);
+/// A renewal that is overdue for this long is not just waiting for an election.
+const LONG_OVERDUE: Duration = Duration::from_secs(2);
 /// How long one renewal may take.
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
 /// The timeout for probing a node that requests a lease but is not a member.
@@ -33,11 +35,13 @@ const PROBE_LIMIT: Duration = Duration::from_millis(500);
 #[derive(Debug)]
 pub(crate) struct Lease {
     until: watch::Sender<Option<Instant>>,
+    /// Notified again and again while a renewal is long overdue.
+    pub(crate) overdue: Notify,
 }
 
 impl Default for Lease {
     fn default() -> Self {
-        Self { until: watch::channel(None).0 }
+        Self { until: watch::channel(None).0, overdue: Notify::new() }
     }
 }
 
@@ -77,6 +81,7 @@ impl Lease {
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("cluster-manager-lease", async move {
+        let mut notified = clock::now();
         loop {
             let (sent, was_member) = (clock::now(), service.is_member());
             let pause = match clock::timeout(renew_timeout(&service), renew(&service)).await {
@@ -89,6 +94,10 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
                 }
                 Some(Err(_)) | None => RETRY_INTERVAL,
             };
+            if notified.elapsed() >= RENEW_INTERVAL && service.out_of_touch_for().is_some_and(|overdue| overdue >= LONG_OVERDUE) {
+                service.lease.overdue.notify_waiters();
+                notified = clock::now();
+            }
             service.until_leads_are_due(pause).await;
         }
     });

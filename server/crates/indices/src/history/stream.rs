@@ -60,6 +60,8 @@ pub fn open(
             biased;
             () = stopping.cancelled() => Err(Error::ShardNotReady { reason: "the node is stopping".into() }),
             () = responses.closed() => Ok(()),
+            // A replica may have replaced this primary. The follower opens the stream anew, at another node if it has turned to one.
+            () = owned.cluster.until_long_out_of_touch() => Ok(()),
             // A node with a stalled disk never learns that a replica has replaced its primary, and would go on reporting that nothing is new.
             outcome = owned.cluster.as_gateway(serve(&owned, &context, connection, requests, &responses)) => outcome,
         };
