@@ -5,7 +5,7 @@ use crate::output::{Output, Page, Tone, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::replication::Group;
-use serde_json::json;
+use serde_json::Value;
 use std::process::ExitCode;
 use tandem_api::protection::{ProtectionStatus, Site};
 use tandem_common::{Error, ErrorKind, Result};
@@ -46,7 +46,7 @@ impl LeadAlone {
         // The lease goes last, so that a command which is interrupted in between can be repeated.
         if pair.waits_for_standby {
             let path = format!("{}?accept_data_loss=true", Group::path(pair.group, "_alone_after"));
-            api.call("PUT", &path, Some(&json!({"alone_after": "1s"}))).await?;
+            api.call("PUT", &path, Some(&Value::from_iter([("alone_after", "1s")]))).await?;
         }
         let response = api.call("DELETE", &format!("{}?accept_two_leaders=true", Group::path(pair.group, "_failover")), None).await?;
 
@@ -79,7 +79,7 @@ impl<'a> Isolated<'a> {
 
     fn plan(&self) -> Plan {
         let Self { leader, standby, .. } = self;
-        let mut plan = Plan { fields: json!({"leader": leader}), ..Plan::default() };
+        let mut plan = Plan { fields: Value::from_iter([("leader", *leader)]), ..Plan::default() };
         plan.subject.line(&format!("{leader} reaches neither {standby} nor the witness."));
         plan.steps.extend(self.waits_for_standby.then(|| format!("{leader} acknowledges writes without {standby}.")));
         plan.steps.push(format!("{leader} switches automatic failover off, and takes writes without a lease."));

@@ -8,9 +8,9 @@ use crate::api::Api;
 use crate::output::{Output, Page, Tone};
 use crate::plan::Consent;
 use crate::words::{listed, parse_name};
-use serde_json::json;
+use serde::Serialize;
 use std::process::ExitCode;
-use tandem_api::replication::DeletedListJson;
+use tandem_api::replication::{DeletedJson, DeletedListJson, RetiredJson};
 use tandem_api::retired::RetiredListJson;
 use tandem_common::{Error, Result};
 
@@ -37,6 +37,13 @@ enum Verb {
         #[command(flatten)]
         consent: Consent,
     },
+}
+
+/// What `list` prints as JSON.
+#[derive(Serialize)]
+struct Kept {
+    deleted: Vec<DeletedJson>,
+    retired: Vec<RetiredJson>,
 }
 
 impl Undelete {
@@ -75,7 +82,7 @@ async fn list(api: &Api, output: Output) -> Result<ExitCode> {
     if deleted.is_empty() && retired.is_empty() {
         page.line("This cluster keeps nothing that can be restored. What a leader deletes is kept by its standby.");
     }
-    output.print(&json!({"deleted": deleted, "retired": retired}), &page);
+    output.print(&Kept { deleted, retired }, &page);
     Ok(ExitCode::SUCCESS)
 }
 

@@ -4,13 +4,13 @@ use super::pair::PairCall;
 use super::replay;
 use super::retry_once;
 use crate::assessment::site::{ReportPurpose, SiteReport};
-use crate::replaced_leader::Forks;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::requests::ForkStats;
 use tandem_action::trials::{Failing, Trial};
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
@@ -176,6 +176,9 @@ pub(crate) struct Handover {
     pub(crate) catch_up_timeout: Duration,
     pub(crate) credentials: Credentials,
 }
+
+/// By index name, the last fork of each shard. A closed index is left out.
+pub(crate) type Forks = BTreeMap<String, Vec<Option<ForkStats>>>;
 
 /// What a cluster knows of a group.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -6,7 +6,7 @@
 mod unreplicated;
 pub(crate) mod verdict;
 
-pub(crate) use unreplicated::{Forks, forks};
+pub(crate) use unreplicated::forks;
 
 use crate::peers::calls::{self, Describe, GroupView};
 use crate::{groups, peers};

@@ -1,7 +1,8 @@
 //! Counts the writes that a replaced leader has and its successor lacks: those after the points at which the successor's shards forked.
 
 use super::{ACTION, CALL_TIMEOUT};
-use crate::peers::{self, calls};
+use crate::peers;
+use crate::peers::calls::{self, Forks};
 use std::collections::BTreeMap;
 use tandem_action::requests::{CopyStats, ForkStats, primary_stats};
 use tandem_common::{Context, Error, Result};
@@ -9,9 +10,6 @@ use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::groups::{Group, Unreplicated};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
-
-/// By index name, the last fork of each shard. A closed index is left out.
-pub(crate) type Forks = BTreeMap<String, Vec<Option<ForkStats>>>;
 
 /// On the successor: returns the forks of the members of a group.
 ///
