@@ -2,13 +2,14 @@
 
 import itertools
 import logging
+import math
 import time
 from typing import NamedTuple
 
 from lib.clusters import ADMIN
 from opensearchpy import NotFoundError, OpenSearch, TransportError
 
-from .sites import Site, Sites
+from .sites import Node, Sites
 
 # An odd number, so that a client that alternates between two addresses reaches each index through both.
 INDICES = [f"orders-{number}" for number in range(5)]
@@ -23,7 +24,7 @@ class Write(NamedTuple):
 
 def connect(sites: Sites) -> OpenSearch:
     """Uses the options of docs/guide/clients.md."""
-    urls = [site.url for site in sites.regions]
+    urls = [node.url for nodes in zip(sites.east_nodes, sites.west_nodes, strict=True) for node in nodes]
     return OpenSearch(urls, ca_certs=str(sites.ca_file), http_auth=ADMIN, timeout=10, retry_on_timeout=True, timeout_cutoff=0)
 
 
@@ -71,8 +72,9 @@ class Application:
         times = [start, *(write.acknowledged_at for write in self.writes if start < write.acknowledged_at < end), end]
         return [later - earlier for earlier, later in itertools.pairwise(times)]
 
-    def missing_at(self, site: Site) -> set[str]:
+    def missing_at(self, site: Node, acknowledged_before: float = math.inf) -> set[str]:
         """Returns the ids of the acknowledged writes that a site cannot return, also because their shard is red."""
-        wanted = [{"_index": write.index_name, "_id": write.id} for write in self.writes]
+        writes = [write for write in self.writes if write.acknowledged_at < acknowledged_before]
+        wanted = [{"_index": write.index_name, "_id": write.id} for write in writes]
         documents = site.call("POST", "/_mget?preference=_local", {"docs": wanted}, timeout=90)["docs"]
-        return {write.id for write in self.writes} - {document["_id"] for document in documents if document.get("found")}
+        return {write.id for write in writes} - {document["_id"] for document in documents if document.get("found")}

@@ -6,6 +6,7 @@ import errno
 import os
 import re
 import shutil
+import signal
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,7 +18,7 @@ from lib.repeated import Repeated
 
 from .application import INDICES
 from .network import LINK, dropping, link_bytes_to, silenced, throttled_link
-from .sites import SHIM, Site, Sites
+from .sites import SHIM, Node, Sites
 
 MEGABYTE = 1 << 20
 # Random bytes, which take 17 s at 20 Mbit/s however they are compressed.
@@ -34,39 +35,49 @@ class Fault:
     settings: Sequence[str] = ()
     # Runs before the application starts.
     prepare: Callable[[Sites], None] | None = None
+    # With more than one, every shard has a replica, and the pair must stay protected during the fault.
+    nodes_per_region: int = 1
 
 
 @contextlib.contextmanager
-def killed(site: Site) -> Iterator[None]:
-    site.kill()
+def killed(node: Node) -> Iterator[None]:
+    node.kill()
     yield
-    site.start()
+    node.start()
 
 
 @contextlib.contextmanager
-def shut_down(site: Site) -> Iterator[None]:
-    site.stop()
+def shut_down(node: Node) -> Iterator[None]:
+    node.stop()
     yield
-    site.start()
+    node.start()
 
 
 @contextlib.contextmanager
-def flooded(site: Site) -> Iterator[None]:
-    usage = shutil.disk_usage(site.disk)
-    with (site.disk / "filler").open("wb") as filler:
+def frozen(node: Node) -> Iterator[None]:
+    """Its connections stay open, and nothing answers on them."""
+    os.kill(node.pid, signal.SIGSTOP)
+    yield
+    os.kill(node.pid, signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def flooded(node: Node) -> Iterator[None]:
+    usage = shutil.disk_usage(node.disk)
+    with (node.disk / "filler").open("wb") as filler:
         os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total * 3 // 100)
     yield
-    (site.disk / "filler").unlink()
+    (node.disk / "filler").unlink()
 
 
 @contextlib.contextmanager
-def full(site: Site) -> Iterator[None]:
+def full(node: Node) -> Iterator[None]:
     """Also takes the space that the node frees, as a runaway log would."""
     block = bytes(MEGABYTE)
 
     def fill() -> None:
         try:
-            with (site.disk / "filler").open("ab", buffering=0) as filler:
+            with (node.disk / "filler").open("ab", buffering=0) as filler:
                 while True:
                     filler.write(block)
         except OSError as error:
@@ -76,21 +87,21 @@ def full(site: Site) -> Iterator[None]:
     fill()
     with Repeated(fill, 0.1):
         yield
-    (site.disk / "filler").unlink()
+    (node.disk / "filler").unlink()
 
 
 @contextlib.contextmanager
-def syncs(site: Site, behaviour: str) -> Iterator[None]:
-    if SHIM not in Path(f"/proc/{site.pid}/maps").read_text():
-        raise Failure(f"{site.name} has not loaded {SHIM}; use a binary that is linked dynamically")
-    (site.sync_faults / behaviour).touch()
+def syncs(node: Node, behaviour: str) -> Iterator[None]:
+    if SHIM not in Path(f"/proc/{node.pid}/maps").read_text():
+        raise Failure(f"{node.name} has not loaded {SHIM}; use a binary that is linked dynamically")
+    (node.sync_faults / behaviour).touch()
     yield
-    (site.sync_faults / behaviour).unlink()
+    (node.sync_faults / behaviour).unlink()
 
 
-def shard_folder(site: Site) -> Path:
-    uuid: str = site.call("GET", f"/_cat/indices/{DAMAGED_INDEX}?format=json")[0]["uuid"]
-    return site.data / "indices" / uuid / "0"
+def shard_folder(node: Node) -> Path:
+    uuid: str = node.call("GET", f"/_cat/indices/{DAMAGED_INDEX}?format=json")[0]["uuid"]
+    return node.data / "indices" / uuid / "0"
 
 
 @contextlib.contextmanager
@@ -145,6 +156,27 @@ def bootstrap_over_thin_link(sites: Sites) -> Iterator[None]:
         yield
 
 
+def node_with_primary(nodes: Sequence[Node]) -> Node:
+    """Returns a node other than the first that holds a primary of the application."""
+    shards = nodes[0].call("GET", f"/_cat/shards/{','.join(INDICES)}?format=json")
+    holders = {shard["node"] for shard in shards if shard["prirep"] == "p"}
+    for node in nodes[1:]:
+        if node.name in holders:
+            return node
+    raise Failure(f"every primary is on {nodes[0].name}")
+
+
+def of_one_node(title: str, at_leader: bool, inject: Callable[[Node], contextlib.AbstractContextManager[None]]) -> Fault:
+    def inject_at_node(sites: Sites) -> contextlib.AbstractContextManager[None]:
+        return inject(node_with_primary(sites.east_nodes if at_leader else sites.west_nodes))
+
+    return Fault(title, inject_at_node, 30, nodes_per_region=3)
+
+
+def stalled(node: Node) -> contextlib.AbstractContextManager[None]:
+    return syncs(node, "stalled")
+
+
 FAULTS = {
     "leader-killed": Fault("Leader killed", lambda sites: killed(sites.east)),
     "leader-shutdown": Fault("Leader shut down", lambda sites: shut_down(sites.east)),
@@ -153,7 +185,7 @@ FAULTS = {
     "leader-flood": Fault("Leader at the flood stage", lambda sites: flooded(sites.east), 30, ["cluster.info.update.interval=10s"]),
     # Writes go on until they need a new page.
     "leader-full": Fault("Leader's disk full", lambda sites: full(sites.east), 30),
-    "leader-stalled": Fault("Leader's disk stalled", lambda sites: syncs(sites.east, "stalled")),
+    "leader-stalled": Fault("Leader's disk stalled", lambda sites: stalled(sites.east)),
     "leader-failing": Fault("Leader's syncs fail", lambda sites: syncs(sites.east, "failing")),
     "shard-lost": Fault("Leader restarts without a shard", lost_shard, 0),
     "shard-corrupt": Fault("Leader's shard corrupt", corrupt_shard, 0),
@@ -161,11 +193,16 @@ FAULTS = {
     "standby-silent": Fault("Standby's region silent", lambda _: silenced("west")),
     "standby-slow": Fault("Standby's syncs take 1 s", lambda sites: syncs(sites.west, "slow")),
     "standby-full": Fault("Standby's disk full", lambda sites: full(sites.west), 30),
-    "standby-stalled": Fault("Standby's disk stalled", lambda sites: syncs(sites.west, "stalled")),
+    "standby-stalled": Fault("Standby's disk stalled", lambda sites: stalled(sites.west)),
     "link-silent": Fault("Link silent", lambda _: dropping(LINK, "FORWARD")),
     "link-to-standby": Fault("Link silent towards the standby", lambda _: dropping(LINK, "FORWARD -o to-west")),
     "link-to-leader": Fault("Link silent towards the leader", lambda _: dropping(LINK, "FORWARD -o to-east")),
     "link-lossy": Fault("Link loses 10 % of packets", lambda _: dropping(LINK, "FORWARD -m statistic --mode random --probability 0.1")),
     "link-thin": Fault("Bootstrap at 20 Mbit/s", bootstrap_over_thin_link, prepare=load_hidden_index),
     "witness-lost": Fault("Witness lost", lambda _: silenced("witness")),
+    "leader-node-killed": of_one_node("Leader: one node of three killed", True, killed),
+    "leader-node-frozen": of_one_node("Leader: one node of three frozen", True, frozen),
+    "leader-node-stalled": of_one_node("Leader: one disk of three stalled", True, stalled),
+    "standby-node-killed": of_one_node("Standby: one node of three killed", False, killed),
+    "standby-node-stalled": of_one_node("Standby: one disk of three stalled", False, stalled),
 }

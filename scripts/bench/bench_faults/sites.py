@@ -1,4 +1,4 @@
-"""The three sites of a trial: secured clusters of one node, each with its own network namespace and a small disk in memory."""
+"""The three sites of a trial: secured clusters, each in its own network namespace. Every node has a small disk in memory."""
 
 import os
 import subprocess
@@ -18,12 +18,19 @@ DISK_SIZE = "512m"
 SHIM = "sync_faults.so"
 REQUEST_SECONDS = 30.0
 POLL_TIMEOUT_SECONDS = 5.0
+# The nodes of a site share its address, and count their ports from these.
+HTTP_PORT = 9200
+TRANSPORT_PORT = 9300
 
 
-class Site(Child):
-    def __init__(self, binary: str, folder: Path, name: str, settings: Sequence[str]) -> None:
-        self.name = name
-        self.url = f"https://{network.address(name)}:9200"
+def node_name(site: str, number: int) -> str:
+    return f"{site}-{number}" if number else site
+
+
+class Node(Child):
+    def __init__(self, binary: str, folder: Path, site: str, settings: Sequence[str], number: int = 0) -> None:
+        self.name = name = node_name(site, number)
+        self.url = f"https://{network.address(site)}:{HTTP_PORT + number}"
         self.disk = folder / name
         self.data = self.disk / "data"
         self.ca_file = self.data / "tls" / "ca.pem"
@@ -31,9 +38,10 @@ class Site(Child):
         self.sync_faults.mkdir()
         self.disk.mkdir()
         network.run(network.HUB, f"mount -t tmpfs -o size={DISK_SIZE} tmpfs", str(self.disk))
-        command = [*network.command_prefix(name), binary]
-        command += ["witness"] if name == "witness" else ["-E", f"cluster.name={name}"]
-        for setting in (f"network.host={network.address(name)}", f"path.data={self.data}", *settings):
+        command = [*network.command_prefix(site), binary]
+        command += ["witness"] if site == "witness" else ["-E", f"cluster.name={site}", "-E", f"node.name={name}"]
+        ports = (f"http.port={HTTP_PORT + number}", f"transport.port={TRANSPORT_PORT + number}")
+        for setting in (f"network.host={network.address(site)}", *ports, f"path.data={self.data}", *settings):
             command += ["-E", setting]
         environment = {
             "PATH": os.environ["PATH"],
@@ -57,33 +65,46 @@ class Site(Child):
             return {"error": str(problem)}
 
 
-class Sites:
-    """East leads at first. `settings` are for both regions. The nodes end with the trial's PID namespace."""
+def region(binary: str, folder: Path, site: str, settings: Sequence[str], size: int) -> list[Node]:
+    if size > 1:
+        seeds = ",".join(f"{network.address(site)}:{TRANSPORT_PORT + number}" for number in range(size))
+        names = ",".join(node_name(site, number) for number in range(size))
+        settings = [*settings, f"discovery.seed_hosts={seeds}", f"cluster.initial_cluster_manager_nodes={names}"]
+    return [Node(binary, folder, site, settings, number) for number in range(size)]
 
-    def __init__(self, binary: str, folder: Path, settings: Sequence[str]) -> None:
+
+class Sites:
+    """East leads at first. `settings` and `size` are for both regions. The nodes end with the trial's PID namespace.
+
+    `east`, `west` and `witness` are the first node of each site. The trial asks those, so a fault of one node of three hits another.
+    """
+
+    def __init__(self, binary: str, folder: Path, settings: Sequence[str], size: int) -> None:
         self.binary = binary
         self.folder = folder
         self.ca_file = folder / "tandem-ca.pem"
-        self.east = Site(binary, folder, "east", settings)
-        self.west = Site(binary, folder, "west", settings)
-        self.witness = Site(binary, folder, "witness", ())
+        self.size = size
+        self.east_nodes = region(binary, folder, "east", settings, size)
+        self.west_nodes = region(binary, folder, "west", settings, size)
+        self.east, self.west = self.east_nodes[0], self.west_nodes[0]
+        self.witness = Node(binary, folder, "witness", ())
         self.regions = [self.east, self.west]
-        self.all = [*self.regions, self.witness]
+        self.all = [*self.east_nodes, *self.west_nodes, self.witness]
 
     def start(self) -> None:
-        for site in self.all:
-            site.start()
-        for site in self.all:
-            site.await_start()
+        for node in self.all:
+            node.start()
+        for node in self.all:
+            node.await_start()
 
     def protect(self) -> None:
         trusted = self.folder / "all.pem"
-        trusted.write_text("".join(site.ca_file.read_text() for site in self.all))
+        trusted.write_text("".join(site.ca_file.read_text() for site in (*self.regions, self.witness)))
         command = [self.binary, "protect", self.east.url, self.west.url, "--witness", self.witness.url, "--without-standby", "continue"]
         command += ["--yes", "--timeout", "120s", "--cacert", str(trusted), "--ca-out", str(self.ca_file)]
         subprocess.run(command, env={"TANDEM_PASSWORD": ADMIN[1], "HOME": str(self.folder)}, check=True)
 
-    def leader(self) -> Site | None:
+    def leader(self) -> Node | None:
         return next((site for site in self.regions if site.poll(f"{GROUP}/_leader").get("leads")), None)
 
     def is_protected(self) -> bool:

@@ -24,6 +24,8 @@ RECOVERY_TIMEOUT_SECONDS = 60
 # A status may rest on evidence from before the fault, so it counts only if it lasts.
 STABLE_SECONDS = 3
 STATUS_INTERVAL_SECONDS = 1
+# A standby confirms a write when it is durable there, a moment before a get finds it.
+VISIBLE_SECONDS = 1
 log = logging.getLogger(__name__)
 
 
@@ -37,7 +39,7 @@ class Result:
     leader_changed: bool
     # None if protection has not returned.
     recovery_seconds: float | None
-    # The sites whose node exited by itself.
+    # The nodes that exited by itself.
     exited: list[str]
 
 
@@ -57,14 +59,19 @@ def seconds_until_protected(sites: Sites, application: Application) -> float | N
 
 def set_up(sites: Sites) -> None:
     sites.start()
+    for site in sites.regions:
+        site.call("GET", f"/_cluster/health?wait_for_nodes={sites.size}")
     for index in INDICES:
-        sites.east.call("PUT", f"/{index}", {"settings": {"number_of_shards": 1, "number_of_replicas": 0}})
+        sites.east.call("PUT", f"/{index}", {"settings": {"number_of_shards": 1, "number_of_replicas": min(1, sites.size - 1)}})
     sites.protect()
     awaited("the pair to be protected", sites.is_protected, RECOVERY_TIMEOUT_SECONDS, PAUSE_SECONDS)
+    for site in sites.regions:
+        site.call("GET", f"/_cluster/health/{','.join(INDICES)}?wait_for_status=green")
 
 
 def measure(sites: Sites, fault: Fault) -> Result:
     application = Application(sites)
+    lost: set[str] = set()
     with Repeated(application.write, PACE_SECONDS), Repeated(application.read, PACE_SECONDS):
         awaited("the first writes and reads", lambda: len(application.writes) >= WARM_UP_WRITES and application.reads, 60)
         if sites.leader() is not sites.east:
@@ -74,18 +81,21 @@ def measure(sites: Sites, fault: Fault) -> Result:
         start = time.monotonic()
         with fault.inject(sites):
             time.sleep(fault.seconds)
+            if fault.nodes_per_region > 1:
+                # What the standby lacks now would be lost with the leader's region.
+                lost = application.missing_at(sites.west, time.monotonic() - VISIBLE_SECONDS)
+                log.info("during the fault the standby lacks the writes %s", sorted(lost, key=int))
         log.info("the fault has ended")
-        exited = [site for site in sites.all if site.has_exited()]
+        exited = [node for node in sites.all if node.has_exited()]
         # As a service manager would.
-        for site in exited:
-            site.start()
+        for node in exited:
+            node.start()
         recovery_seconds = seconds_until_protected(sites, application)
         pauses = application.pauses(start, time.monotonic())
     log.info("the longest pause was %.1f s", max(pauses))
     leader = awaited("a leader", sites.leader, 15, PAUSE_SECONDS)
     # A standby that is called protected must have every write too.
     judged = [leader] if recovery_seconds is None else sites.regions
-    lost: set[str] = set()
     for site in judged:
         missing = application.missing_at(site)
         log.info("%s lacks the writes %s", site.name, sorted(missing, key=int))
@@ -98,14 +108,14 @@ def measure(sites: Sites, fault: Fault) -> Result:
         stale_reads=application.stale_reads,
         leader_changed=leader is not sites.east or len(leader.call("GET", STATUS)["events"]) > earlier_changes,
         recovery_seconds=recovery_seconds,
-        exited=[site.name for site in exited],
+        exited=[node.name for node in exited],
     )
 
 
 def main(binary: str, fault: Fault, folder: Path) -> None:
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
     network.create()
-    sites = Sites(binary, folder, fault.settings)
+    sites = Sites(binary, folder, fault.settings, fault.nodes_per_region)
     try:
         set_up(sites)
         if fault.prepare:
