@@ -67,6 +67,8 @@ fn a_replica_that_is_promoted_on_a_full_disk_serves_reads_and_heals() {
     write(cluster.any(), "during");
     cluster.running().for_each(assert_searchable);
     cluster.any().must(200, "GET", "/kept/_doc/d1", None);
+    // Only a primary that has stored its term answers this.
+    cluster.any().must(200, "GET", "/kept/_doc/d1?consistency=linearizable", None);
 
     cluster.disks().for_each(SmallDisk::free);
     eventually(Duration::from_secs(40), "writes are taken again", || matches!(write(cluster.any(), "after"), 200 | 201));

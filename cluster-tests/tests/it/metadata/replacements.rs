@@ -339,6 +339,22 @@ fn a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restor
 
 #[test]
 #[ignore = "ci"]
+fn a_new_index_that_only_has_the_name_of_a_deleted_one_does_not_replace_it() {
+    let [east, west] = following();
+    throttle(&west);
+    east.must(200, "DELETE", "/shop-big", None);
+    becomes(true, || indices(&west).is_empty());
+
+    // It is hidden until it has documents, so that its copy does not end.
+    put(&east, "/shop-big", &json!({"settings": {"hidden": true, "number_of_replicas": 0}}));
+    fill(&east, "shop-big");
+    put(&east, "/shop-big/_settings", &json!({"index.hidden": false}));
+    let status = status_when(&west, "it is being copied", |status| status["indices"]["shop-big"].is_object());
+    assert!(status["tandem"]["group"]["replacing"]["shop-big"].is_null(), "{status}");
+}
+
+#[test]
+#[ignore = "ci"]
 fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let [mut east, west] = with_snapshot(&folder);

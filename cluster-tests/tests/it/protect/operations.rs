@@ -4,6 +4,7 @@ use super::{Clusters, PROTECTION, wait_until_leading, wait_until_ready, write};
 use crate::NODE;
 use crate::cli::at;
 use serde_json::json;
+use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, follow, level};
 use tandem_common::env::clock;
 use tandem_common::units::iso_time;
@@ -121,4 +122,27 @@ fn pause_resume_and_stop_need_no_body() {
         follower.must(200, "POST", &format!("/_plugins/_replication/orders/{verb}"), None);
     }
     write(&follower, 201, "/orders/_doc/2");
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_deletion_that_has_waited_at_a_former_leader_does_not_reach_the_new_one() {
+    let mut clusters = Clusters::start(|_| ());
+    write(&clusters.east, 201, "/orders/_doc/1");
+    clusters.protect("--without-standby continue").ends_with(0);
+    let Clusters { east, west, .. } = &mut clusters;
+    east.kill();
+    wait_until_leading(&west.client());
+
+    // The former leader cannot follow while the new one is paused, so its operator may mean the stale copy.
+    west.pause();
+    east.restart();
+    let client = east.client();
+    let deletion = std::thread::spawn(move || client.json("DELETE", "/orders", None).unwrap());
+    std::thread::sleep(Duration::from_secs(1));
+    west.resume();
+
+    let (status, answer) = deletion.join().unwrap();
+    assert_eq!(status, 503, "{answer}");
+    west.must(200, "GET", "/orders/_doc/1", None);
 }

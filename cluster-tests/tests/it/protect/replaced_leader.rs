@@ -11,8 +11,9 @@ fn after_failover(last: impl FnOnce(&TestNode)) -> (Clusters, Operator) {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;
-    let has_copy = || west.client().json("GET", "/orders/_doc/1?preference=_local", None).is_ok_and(|(status, _)| status == 200);
-    eventually(LIMIT, "the standby has the first write", has_copy);
+    write(east, 201, "/orders/_doc/2");
+    let has_copy = || west.client().json("GET", "/orders/_doc/2?preference=_local", None).is_ok_and(|(status, _)| status == 200);
+    eventually(LIMIT, "the standby has the first writes", has_copy);
 
     west.kill();
     write(east, 201, "/orders/_doc/only-east");
@@ -32,6 +33,8 @@ fn a_former_leader_refuses_writes_from_its_start_and_rejoins_when_it_is_told() {
     east.must(503, "GET", &format!("{GROUP}/_leader"), None);
     write(east, 503, "/orders/_doc/late");
     east.must(503, "PUT", "/other", None);
+    let refused = east.must(503, "PUT", "/_ingest/pipeline/p", Some(&json!({"processors": []})));
+    assert!(!refused.to_string().contains(".tandem-console"), "{refused}");
 
     let status = || west.must(200, "GET", &format!("{PROTECTION}/_status"), None);
     let counts_write = |status: &serde_json::Value| status["headline"].as_str().unwrap().contains("east has 1 write that west lacks");
@@ -78,7 +81,8 @@ fn no_lifecycle_policy_deletes_what_only_a_former_leader_has() {
     east.restart();
     operator.commands("dr status --context east", "has replaced east");
 
-    std::thread::sleep(Duration::from_secs(3));
+    // A new policy deletes nothing for 30 checks.
+    std::thread::sleep(Duration::from_secs(8));
     east.must(200, "GET", "/orders/_doc/only-east?preference=_local", None);
 }
 
@@ -86,7 +90,9 @@ fn no_lifecycle_policy_deletes_what_only_a_former_leader_has() {
 #[ignore = "ci"]
 fn a_leader_that_starts_without_its_standby_leads() {
     let mut clusters = Clusters::start(|_| ());
-    Operator::protecting(&clusters, "--async");
+    let operator = Operator::protecting(&clusters, "--async");
+    let claims_no_more = || operator.shell("tandem dr status --context east").printed.contains("and west follows asynchronously");
+    eventually(LIMIT, "the headline does not claim every write", claims_no_more);
     let Clusters { east, west, .. } = &mut clusters;
     west.kill();
     east.kill();

@@ -157,3 +157,24 @@ fn another_cluster_expires_by_its_own_retention_and_restores_what_the_writer_has
     assert!(expire("retention=1s") > 0);
     assert_eq!(restored_count(&keeper, json!({"at": "latest"})), written);
 }
+
+#[test]
+#[ignore = "ci"]
+fn a_plan_for_a_time_that_the_archive_has_writes_nothing() {
+    let store = Store::folder();
+    let node = store.node("patient");
+    store.register(&node, json!({}));
+    start(&node, "1d");
+    change(&node, &json!({"interval": "5m"}));
+    let plan = |at: &Value| {
+        let body = json!({"at": at, "indices": "books", "rename_pattern": ".+", "rename_replacement": "copy"});
+        node.must(200, "POST", &format!("{REPOSITORY}/_restore?dry_run=true"), Some(&body))["plan"].take()
+    };
+    write(&node, "books", 0..1, 16);
+    node.must(200, "POST", &format!("{ARCHIVE}/_flush"), None);
+
+    let newest = plan(&json!("latest"));
+    write(&node, "books", 1..2, 16);
+    plan(&newest["at_millis"]);
+    assert_eq!(plan(&json!("latest"))["mark"], newest["mark"]);
+}

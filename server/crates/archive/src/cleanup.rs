@@ -200,3 +200,45 @@ fn if_intact<T>(read: Result<T>) -> Result<Option<T>> {
         read => read.map(Some),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::{Parent, Timeline};
+    use tandem_common::Settings;
+    use tandem_repository::Repositories;
+    use tandem_state::ClusterState;
+    use tandem_state::archive::Succession;
+    use tandem_state::snapshots::RepositoryMetadata;
+
+    #[tokio::test]
+    async fn a_timeline_descends_from_its_ancestors_and_from_the_one_that_its_cluster_was_restored_from() {
+        let folder = tempfile::tempdir().unwrap();
+        let (mut node, mut settings) = (Settings::new(), Settings::new());
+        node.set("path.repo", folder.path().to_str().unwrap());
+        settings.set("location", "vault");
+        let metadata = RepositoryMetadata { kind: "fs".into(), settings };
+        let repository = Repositories::new(Arc::new(node)).open(&ClusterState::default(), "vault", &metadata).await.unwrap();
+        repository.create(None).await.unwrap();
+        let shelf = |id: &str| Shelf { repository: Arc::clone(&repository), timeline: id.into() };
+
+        let (copy, failover) = (Some(("original", Succession::Copy)), Some(("restored", Succession::Failover)));
+        for (id, parent) in [("original", None), ("unrelated", None), ("restored", copy), ("promoted", failover)] {
+            let record = Timeline {
+                id: id.into(),
+                cluster_name: String::new(),
+                cluster_uuid: String::new(),
+                began_millis: 0,
+                key_id: String::new(),
+                parent: parent.map(|(id, cause)| Parent { timeline: id.into(), cause, restored_to_millis: None, is_continued: false }),
+                missing_timeline: None,
+                is_encrypted: false,
+            };
+            shelf(id).begin(&record).await.unwrap();
+        }
+
+        for (earlier, descends) in [("restored", true), ("original", true), ("unrelated", false)] {
+            assert_eq!(descends_from(&shelf("promoted"), earlier).await.unwrap(), descends, "{earlier}");
+        }
+    }
+}

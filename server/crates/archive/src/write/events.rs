@@ -93,6 +93,10 @@ impl Deletes {
                 self.steps.entry(uuid.clone()).or_default().push(Step { before: previous, at_millis, counts });
             }
         }
+        self.forget_old_steps(at_millis);
+    }
+
+    fn forget_old_steps(&mut self, at_millis: i64) {
         self.steps.retain(|_, steps| {
             steps.retain(|step| at_millis - step.at_millis <= LEAD_MILLIS_MAX);
             steps.iter().any(|step| step.counts.deletes > 0)
@@ -189,6 +193,20 @@ pub(super) fn of_definitions(before: &Collected, now: &Collected) -> Vec<EventKi
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn steady_deletes_are_remembered_for_a_minute() {
+        let step = |second: i64| Step {
+            before: MarkId { number: 0, at_millis: 0, tag: 0, is_full: false },
+            at_millis: second * 1_000,
+            counts: Counts { deletes: 1, writes: 0 },
+        };
+        let steps = |name: &str, last: i64| (IndexUuid(name.to_owned()), (1..=last).map(step).collect());
+        let mut deletes = Deletes { steps: [steps("busy", 100), steps("quiet", 30)].into(), ..Deletes::default() };
+        deletes.forget_old_steps(100_000);
+        let kept: Vec<_> = deletes.steps.iter().map(|(index, steps)| (index.as_str(), steps[0].at_millis)).collect();
+        assert_eq!(kept, [("busy", 40_000)]);
+    }
 
     #[test]
     fn a_mass_deletion_begins_with_the_deletes_that_have_led_to_it() {

@@ -117,6 +117,14 @@ pub(super) async fn revalidate(services: &CcrServices, catalogue: &Catalogue, qu
     });
 }
 
+/// Whether the present primaries can give all that a view still needs.
+pub(super) fn fits(catalogue: &Catalogue, queued: &View, present: &View) -> bool {
+    queued.seen.iter().all(|(key, (node, seen))| {
+        let is_current = |(present_node, now): &(NodeId, Seen)| present_node == node && now.history == seen.history;
+        has_archived(catalogue, key, seen) || present.seen.get(key).is_some_and(is_current)
+    })
+}
+
 /// Whether a shard ends in `catalogue` just where it was seen.
 fn has_archived(catalogue: &Catalogue, (uuid, shard): &ShardKey, seen: &Seen) -> bool {
     let log = catalogue.logs.get(uuid).and_then(|logs| logs.get(*shard as usize));

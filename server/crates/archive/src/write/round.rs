@@ -199,6 +199,7 @@ impl Writer {
         let mut confirmed = point.confirmed;
         let present = moment::survey(&self.services, &self.chain.catalogue).await;
         moment::revalidate(&self.services, &self.chain.catalogue, &mut confirmed.view, &present).await;
+        debug_assert!(moment::fits(&self.chain.catalogue, &confirmed.view, &present), "operations would be read from a former primary");
         // A deposed cluster manager must not write its whole backlog.
         confirmed.term = confirm(&self.services).await?;
         self.write_oldest(backlog, &confirmed, began).await?;

@@ -197,6 +197,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_lag_is_kept_in_milliseconds() {
+        let mut findings = Findings::default();
+        findings.lag.seconds = 2.5;
+        assert_eq!(to_keep(&findings, &[], 0).lag_millis, 2_500);
+    }
+
+    #[test]
     fn a_look_is_committed_for_new_findings_or_after_a_minute_and_not_for_a_figure() {
         let look = |behind: u32, why: &str, not_covered: &[String], at_millis| {
             let mut findings = Findings { not_followed: [("a".to_owned(), why.to_owned())].into(), ..Findings::default() };

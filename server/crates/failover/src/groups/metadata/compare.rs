@@ -73,7 +73,7 @@ pub(super) fn compare<'a>(
         let is_same_cluster = entry.leader_cluster.is_empty() || entry.leader_cluster == group.peer.uuid;
         let mut remove = |reason| found.removed.push((entry.follower_uuid.clone(), reason));
         match (listed.get(&entry.leader_uuid), index) {
-            (Some(_), None) if entry.still_since_millis.is_some_and(|since| (0..RETRY_MILLIS).contains(&(now_millis - since))) => {
+            (Some(_), None) if entry.still_since_millis.is_some_and(|since| is_too_soon_to_retry(since, now_millis)) => {
                 followed.insert(&entry.leader_uuid);
                 found.unfollowed.insert(name.clone(), entry.reason.clone());
             }
@@ -168,5 +168,22 @@ impl<'a> Differences<'a> {
             Ok(here) => self.wanted.push(Wanted { listed, leader, name, here }),
             Err(reason) => drop(self.unfollowed.insert(name, reason)),
         }
+    }
+}
+
+/// A failure that lies in the future, because the clock was set back, delays nothing.
+fn is_too_soon_to_retry(failed_millis: i64, now_millis: i64) -> bool {
+    (0..RETRY_MILLIS).contains(&(now_millis - failed_millis))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_bootstrap_is_tried_again_after_a_pause() {
+        let failed_millis = 1_800_000_000_000;
+        let waits = [-1, 0, 4_999, 5_000].map(|elapsed| is_too_soon_to_retry(failed_millis, failed_millis + elapsed));
+        assert_eq!(waits, [false, true, true, false]);
     }
 }

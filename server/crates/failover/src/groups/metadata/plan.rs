@@ -172,7 +172,10 @@ impl Plan {
         let Wanted { listed, leader, .. } = wanted;
         let follower = match &step {
             TakeStep::Update(uuid) => uuid,
-            TakeStep::Create { start, .. } => &start.index.uuid,
+            TakeStep::Create { start, .. } => {
+                debug_assert_eq!(start.roles, group.rule.roles, "a member would have more rights than its group");
+                &start.index.uuid
+            }
             TakeStep::Resync(resync) => &resync.follower_uuid,
         };
         let is_new = !matches!(step, TakeStep::Update(_));
