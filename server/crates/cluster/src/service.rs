@@ -232,7 +232,8 @@ impl ClusterService {
 
     /// Returns for how long this node may have been removed from its cluster without knowing it, so that its copies may lack writes.
     pub fn out_of_touch_for(&self) -> Option<Duration> {
-        self.lease.overdue_for(self.lateness.probe_allowance() + self.slow_disk_allowance())
+        // A slow disk delays a renewal, but not the fault detection that removes a node.
+        self.lease.overdue_for(self.lateness.probe_allowance() + self.slow_disk_allowance().min(Duration::from_secs(1)))
     }
 
     /// Returns within a few seconds if this node has long been out of touch, and otherwise once it is.

@@ -137,12 +137,15 @@ impl ClusterService {
         Ok(is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied, is_restart_of_one }))
     }
 
-    /// Whether there are other members, and each is still the process that has joined.
+    /// Whether each other member is still the process that has joined, and they could elect a cluster manager without this node. If they
+    /// could not, the cluster may have been down for long.
     async fn have_all_others_kept_running(&self) -> bool {
         let state = self.state();
-        let others = state.nodes.values().filter(|member| member.id != self.node.id);
-        let running = tandem_common::join_all(others.map(|member| self.still_runs(member))).await;
-        !running.is_empty() && running.iter().all(|runs| *runs)
+        let others = || state.nodes.values().filter(|member| member.id != self.node.id);
+        if others().filter(|member| member.is_manager_eligible()).count() < 2 {
+            return false;
+        }
+        tandem_common::join_all(others().map(|member| self.still_runs(member))).await.into_iter().all(|runs| runs)
     }
 
     async fn still_runs(&self, member: &DiscoveryNode) -> bool {
