@@ -28,7 +28,8 @@ fn a_context_signs_in_and_keeps_its_secret_to_itself() {
     let listed = json!([{"name": "live", "current": true, "cluster_name": "east", "url": node.url(), "user": "admin"}]);
     assert_eq!(tandem("context use live --json").ends_with(0).json()["contexts"], listed);
     assert_eq!(tandem("req GET /").ends_with(0).json()["cluster_name"], "east");
-    tandem(&format!("req GET / {reach} --expect 401")).ends_with(0);
+    tandem(&format!("req GET / {reach} --expect 200")).ends_with(0);
+    tandem(&format!("req GET / {} --expect 401", reach.replace("127.0.0.1", "localhost"))).ends_with(0);
     assert_eq!(tandem("context unset --json").ends_with(0).json()["contexts"][0]["current"], false);
     assert_eq!(tandem("context delete live --json").ends_with(0).json()["contexts"], json!([]));
 }

@@ -18,6 +18,8 @@ fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
     tandem(&format!("dr status --url {} --user admin:wrong", west.url())).ends_with(1).says(&["wants a user and password"]);
     // Another name for the same node gets neither the authority nor the password.
     tandem(&format!("dr status --url {}", west.url().replace("127.0.0.1", "localhost"))).ends_with(1);
+    let both = format!("cat {} {} > both.pem", east.ca_file().display(), west.ca_file().display());
+    operator.shell(&format!("{both}; tandem dr status --url {} --cacert both.pem", west.url())).ends_with(1).says(&["wants a user"]);
     tandem("dr status --context witness").says(&["a witness has no data"]);
 
     tandem("dr drill start --prefix drill- --context west").ends_with(0).says(&["of the pair", "tandem dr drill end --context west"]);
@@ -34,7 +36,7 @@ fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
 #[ignore = "ci"]
 fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
     let clusters = Clusters::start(|_| ());
-    let operator = Operator::protecting(&clusters, "--async");
+    let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
     let restore = "tandem archive restore vault --indices 'orders*' --at '5 minutes ago' --yes";
 
     operator.shell(&format!("{restore} --context west")).ends_with(1).says(&["west is the standby", &format!("{restore} --context east")]);

@@ -11,15 +11,16 @@ use tandem_common::{Error, Result};
 const CONNECTION_OPTIONS: [&str; 8] = ["--context", "--url", "--cacert", "--user", "--password-file", "--cert", "--key", "--data"];
 
 /// Returns the API of the target, unless that is the standby of a pair. If the user has named no node, returns that of the leader's
-/// saved context instead, which gets only its own credentials.
+/// saved context instead, which gets only its own credentials. A standby without a witness may create indices of its own, so it stays the
+/// target unless the command `changes_definitions`.
 ///
 /// # Errors
 /// The target is a standby, and the user has named it, the leader has no context, or not exactly one cluster leads.
-pub(crate) async fn api(target: &Target) -> Result<Api> {
+pub(crate) async fn api(target: &Target, changes_definitions: bool) -> Result<Api> {
     let api = target.api()?;
     // A user who may not read the status gets the cluster's own refusal later.
     let Ok(Some(status)) = progress::during("asking who leads", ProtectionStatus::fetch(&api)).await else { return Ok(api) };
-    if status.group.as_deref() != Some(PAIR_GROUP) {
+    if status.group.as_deref() != Some(PAIR_GROUP) || (status.witness.is_none() && !changes_definitions) {
         return Ok(api);
     }
 

@@ -175,7 +175,8 @@ impl Target {
     /// Whether an option or the environment names a node or a user. The command must then go nowhere else.
     pub(crate) fn is_explicit(&self) -> bool {
         let has_credentials = self.user.is_some() || self.password_file.is_some() || self.cert.is_some();
-        self.context.is_some() || self.url.is_some() || self.data.is_some() || variable("TANDEM_URL").is_some() || has_credentials
+        let has_variable = ["TANDEM_URL", "TANDEM_USER", "TANDEM_PASSWORD"].into_iter().any(|name| variable(name).is_some());
+        self.context.is_some() || self.url.is_some() || self.data.is_some() || has_credentials || has_variable
     }
 
     /// Returns the URL to call, and the TLS settings and credentials for it. What nothing else provides comes from the context that was
@@ -191,8 +192,10 @@ impl Target {
 
         // A command that has all it needs must not fail for a damaged file.
         let all = Contexts::load().unwrap_or_default();
-        if let Some(saved) = all.find_for_url(&url).map(SavedContext::access) {
-            access.trusted = access.trusted.or(saved.trusted);
+        // Another authority means another cluster, as behind a port that is forwarded anew.
+        let saved = all.find_for_url(&url).map(SavedContext::access);
+        if let Some(saved) = saved.filter(|saved| access.trusted.is_none() || access.trusted == saved.trusted) {
+            access.trusted = saved.trusted;
             if access.authorization.is_none() && access.certificate.is_none() {
                 (access.authorization, access.certificate) = (saved.authorization, saved.certificate);
             }

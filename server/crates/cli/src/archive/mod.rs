@@ -77,7 +77,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let api = match &arguments.verb {
         // A standby can plan a restore, so a dry run may name it.
         Verb::Restore(restore) if !(restore.consent.dry_run && arguments.target.is_explicit()) => {
-            Box::pin(crate::leader::api(&arguments.target)).await?
+            Box::pin(crate::leader::api(&arguments.target, !restore.definitions.is_empty())).await?
         }
         _ => arguments.target.api()?,
     };

@@ -67,7 +67,7 @@ pub(super) struct Restore {
     indices: Vec<String>,
     /// Only this cluster metadata, such as ingest_pipeline/stamp or 'user/*', with commas between them
     #[arg(long, value_name = "TYPE/NAME", value_delimiter = ',', value_parser = parse_name)]
-    definitions: Vec<String>,
+    pub(super) definitions: Vec<String>,
     /// A prefix for each name, to restore beside what exists
     #[arg(long, value_name = "TEXT", conflicts_with = "rename", requires = "part")]
     prefix: Option<String>,
