@@ -161,6 +161,12 @@ fn the_status_is_true_and_the_fences_hold_in_longer_histories() {
 
 #[test]
 #[ignore = "nightly"]
+fn the_status_is_true_and_the_fences_hold_after_any_three_events() {
+    assert_safe(3, 0);
+}
+
+#[test]
+#[ignore = "nightly"]
 fn the_search_finds_each_planted_bug() {
     for bug in [
         Bug::NewIndexFenceUnguarded,
