@@ -213,9 +213,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_timeline_descends_from_its_ancestors_and_from_the_one_that_its_cluster_was_restored_from() {
-        let folder = tempfile::tempdir().unwrap();
+        let (folder, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (mut node, mut settings) = (Settings::new(), Settings::new());
-        node.set("path.repo", folder.path().to_str().unwrap());
+        node.set("path.repo", folder.path().to_str().unwrap()).set("path.data", data.path().to_str().unwrap());
         settings.set("location", "vault");
         let metadata = RepositoryMetadata { kind: "fs".into(), settings };
         let repository = Repositories::new(Arc::new(node)).open(&ClusterState::default(), "vault", &metadata).await.unwrap();
