@@ -135,7 +135,7 @@ impl Server {
         let handover = async {
             // When all nodes stop together, the cluster may have no quorum later.
             self.node.flush_archive().await;
-            tandem_failover::shutdown::hand_over(services, grace_period / 2).await;
+            tandem_failover::election::shutdown::hand_over(services, grace_period / 2).await;
             services.cluster.prepare_to_leave(end - grace_period / 10).await;
         };
         clock::timeout(grace_period, futures::future::join(handover, services.drain.finished(delay))).await;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_cluster::transport::status;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Error};
-use tandem_failover::synchronous;
+use tandem_failover::group::synchronous;
 use tandem_following::{CcrServices, leader};
 use tandem_indices::history::{deltas, digests, files, leases, operations, stream};
 use tandem_proto::ResponseStream;

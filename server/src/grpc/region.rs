@@ -3,7 +3,7 @@
 use super::{answer, context_of};
 use tandem_action::write::forward;
 use tandem_common::Action;
-use tandem_failover::{groups, lead, pair_operations, relay};
+use tandem_failover::{election, forwarding, group, pair};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
 use tandem_proto::region::Region;
@@ -23,22 +23,22 @@ type RpcResult<T> = Result<Response<T>, Status>;
 impl Region for RegionHandlers {
     async fn take_moment(&self, request: Request<wire::TakeMomentRequest>) -> RpcResult<wire::TakeMomentResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(self.services.cluster.as_gateway(groups::answer_take_moment(&self.services, &context, request.into_inner())).await)
+        answer(self.services.cluster.as_gateway(group::answer_take_moment(&self.services, &context, request.into_inner())).await)
     }
 
     async fn watch_group(&self, request: Request<wire::WatchGroupRequest>) -> RpcResult<wire::WatchGroupResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(self.services.cluster.as_gateway(groups::answer_watch_group(&self.services, &context, request.into_inner())).await)
+        answer(self.services.cluster.as_gateway(group::answer_watch_group(&self.services, &context, request.into_inner())).await)
     }
 
     async fn renew(&self, request: Request<wire::RenewRequest>) -> RpcResult<wire::RenewResponse> {
         let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
-        answer(lead::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::RenewResponse { reply }))
+        answer(election::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::RenewResponse { reply }))
     }
 
     async fn take(&self, request: Request<wire::TakeRequest>) -> RpcResult<wire::TakeResponse> {
         let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
-        answer(lead::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::TakeResponse { reply }))
+        answer(election::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::TakeResponse { reply }))
     }
 
     async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
@@ -48,11 +48,11 @@ impl Region for RegionHandlers {
 
     async fn operate(&self, request: Request<wire::OperateRequest>) -> RpcResult<wire::OperateResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(pair_operations::answer_operate(&self.services, &context, request.into_inner()).await)
+        answer(pair::answer_operate(&self.services, &context, request.into_inner()).await)
     }
 
     async fn relay(&self, request: Request<wire::RelayRequest>) -> RpcResult<wire::RelayResponse> {
-        let context = context_of(&request, relay::ACTION)?;
-        answer(relay::answer(&self.services, &context, &self.dispatcher, request.into_inner()).await)
+        let context = context_of(&request, forwarding::ACTION)?;
+        answer(forwarding::answer(&self.services, &context, &self.dispatcher, request.into_inner()).await)
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 29] = [
+const CRATES: [&str; 30] = [
     "macros",
     "common",
     "api",
@@ -20,6 +20,7 @@ const CRATES: [&str; 29] = [
     "shard",
     "state",
     "cluster",
+    "protection",
     "security",
     "ingest",
     "repository",
@@ -46,10 +47,11 @@ const APART: [(&str, &[&str]); 4] = [
 ];
 
 /// The code that must be pure: no async, clock or randomness.
-const PURE: [&str; 9] = [
+const PURE: [&str; 10] = [
     "mapping/src",
     "config/src/yaml.rs",
     "state/src",
+    "protection/src",
     "action/src/write/validation.rs",
     "action/src/write/versioning.rs",
     "rest/src/framework/fields.rs",

@@ -28,6 +28,7 @@ pub mod task_manager;
 pub mod tenants;
 pub mod trials;
 pub mod vectors;
+pub mod workflow;
 pub mod write;
 
 pub use read::contexts::ReaderContexts;

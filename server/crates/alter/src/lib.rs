@@ -34,8 +34,8 @@ pub const REQUESTS: &[&[Handler<CcrServices>]] = &[primaries::HANDLERS];
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
-    tandem_failover::workflow::start(steps::AlterWorkflow(services.clone()));
-    tandem_failover::workflow::start(queue::driver::QueueWorkflow(services.clone()));
+    tandem_action::workflow::start(steps::AlterWorkflow(services.clone()));
+    tandem_action::workflow::start(queue::driver::QueueWorkflow(services.clone()));
     cleanup::start(services);
 }
 

@@ -21,8 +21,8 @@ pub mod status;
 pub mod write;
 
 use tandem_action::ask::Handler;
-use tandem_failover::pair_status::set_archive_reporter;
-use tandem_failover::readiness::trials::set_archive_trial;
+use tandem_failover::observe::pair_status::set_archive_reporter;
+use tandem_failover::observe::readiness::trials::set_archive_trial;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.

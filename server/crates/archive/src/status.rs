@@ -15,7 +15,7 @@ use tandem_api::protection::ArchiveSummary;
 use tandem_common::env::clock;
 use tandem_common::units::format_time;
 use tandem_common::{Context, Error};
-use tandem_failover::pair_status::ArchiveReport;
+use tandem_failover::observe::pair_status::ArchiveReport;
 use tandem_following::CcrServices;
 use tandem_security::access::{self, AccessControl};
 use tandem_state::archive::{ArchiveConfig, Check};

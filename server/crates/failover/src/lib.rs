@@ -1,48 +1,29 @@
-//! Failover between clusters: indices that follow as one, and the moves of their writes.
+//! Failover between clusters: indices that follow as one, and the changes of their leader.
 //!
-//! - *What it is*: groups and their moments, delayed and synchronous followers, standbys, leads, readiness, and the workflows of switchover,
-//!   failback and rejoin.
-//! - *Types to know*: [`groups`], [`group_api`], [`lead`], [`workflow`], [`wiring`].
-//! - **Invariants**: with automatic failover, at most one cluster takes the writes of a group. A follower is called complete only on
-//!   evidence. Every step of a workflow bears being repeated.
-//! - *How it fails*: a leader that cannot reach a quorum or its synchronous follower refuses writes. A workflow retreats at its timeout.
-//! - *How it is tested*: decisions by tables, transitions and the assessment by a model checker, the whole by the simulation and with three clusters in `cluster-tests`.
+//! - *What it is*: one module for each subject. Each uses only those before it: `peers` (calls between clusters), [`group`] (following as
+//!   one, synchronously or delayed), [`election`] (automatic failover), [`forwarding`], [`recovery`] (lost writes and deleted indices),
+//!   [`observe`] (readiness and status), [`drill`], [`admin`] (defining and promoting a group), [`switchover`], and [`pair`].
+//! - *Types to know*: [`admin::GroupRequest`], [`switchover::OperationRequest`], [`wiring::Hooks`].
+//! - **Invariants**: with automatic failover, at most one cluster takes the writes of a group. A follower is called in sync only on
+//!   evidence. Every step of a workflow is idempotent.
+//! - *How it fails*: a leader that cannot reach a quorum or its synchronous follower refuses writes. A workflow rolls back at its timeout.
+//! - *How it is tested*: decisions by tables, transitions and the assessment by a model checker, the whole by the simulation and with
+//!   three clusters in `cluster-tests`.
 #![warn(missing_docs)]
 
-mod activity;
-mod allowlists;
-mod assessment;
-mod consents;
-pub mod delay;
-pub mod deleted;
-pub mod followers;
-pub mod force_merge;
-pub mod group_api;
-pub mod groups;
-mod late_writes;
-pub mod lead;
-pub mod lost_writes;
+pub mod admin;
+pub mod drill;
+pub mod election;
+pub mod forwarding;
+pub mod group;
 #[cfg(test)]
 mod model_check;
-mod node_condition;
-pub mod operations;
-pub mod pair_operations;
-pub mod pair_status;
+pub mod observe;
+pub mod pair;
 mod peers;
-pub mod promotions;
-pub mod protect;
-pub mod readiness;
-pub mod rehearsal;
-pub mod relay;
-mod replaced_leader;
-pub mod requests;
-mod revocation;
-pub mod shutdown;
-pub mod standby;
-pub mod synchronous;
-mod two_leaders;
+pub mod recovery;
+pub mod switchover;
 pub mod wiring;
-pub mod workflow;
 
-pub use assessment::faults::NodeCondition;
 pub use peers::peer_feature_level;
+pub use tandem_protection::faults::NodeCondition;

@@ -8,6 +8,7 @@ use tandem_common::Error;
 use tandem_state::allocation::unplaced::Unplaced;
 use tandem_state::definitions::Lacks;
 use tandem_state::synchronous::PartState;
+pub use tandem_state::view::Lag;
 use tandem_state::{ReplicationState, ShardDelta};
 
 /// What the replication of an index is doing.
@@ -166,17 +167,6 @@ pub struct LeaderContact {
     pub failure: Option<Error>,
     /// The time of that error, in epoch milliseconds. Nodes of earlier releases omit it.
     pub failed_millis: Option<i64>,
-}
-
-/// How far a follower is behind, as far as it knows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Lag {
-    /// The number of missing operations.
-    pub operations: i64,
-    /// Their estimated size, in bytes.
-    pub bytes: u64,
-    /// Seconds since the oldest missing operation was acknowledged.
-    pub seconds: f64,
 }
 
 /// The result of promoting one index.

@@ -1,32 +1,10 @@
 //! What synchronous writes, a delay and a REST leader add to a status. Their modules fill these in.
 
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::units::iso_time;
 use tandem_state::groups::Moment;
-use tandem_state::synchronous::PartState;
-
-/// Whether the leader's writes wait for a follower. The report of a promotion is stored and sent in this form.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SynchronousState {
-    /// The name of a [`PartState`].
-    pub state: String,
-    /// Since when, as a date.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub since: Option<String>,
-    /// The same in epoch milliseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub since_millis: Option<i64>,
-}
-
-impl SynchronousState {
-    /// Names a state.
-    pub fn new(state: PartState, since_millis: Option<i64>) -> Self {
-        Self { state: state.as_str().to_owned(), since: since_millis.map(iso_time), since_millis }
-    }
-}
+pub use tandem_state::view::SynchronousState;
 
 /// A synchronous follower index, as its own cluster sees it.
 #[derive(Clone, Debug)]

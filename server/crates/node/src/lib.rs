@@ -45,7 +45,7 @@ const SOURCES: &[&dyn Source] = &[&tandem_bridge::RestSource { check_policy: lif
 pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
     [
         tandem_following::requests::ALL,
-        tandem_failover::requests::ALL,
+        tandem_failover::wiring::requests::ALL,
         tandem_bridge::requests::ALL,
         tandem_archive::REQUESTS,
         tandem_alter::REQUESTS,
@@ -119,7 +119,7 @@ impl Node {
             settings: (*settings).clone(),
         };
         let cluster = ClusterService::open_with(cluster_config, config.tls.clone(), &tasks).await?;
-        tandem_failover::standby::offer_file_copies(&cluster);
+        tandem_failover::group::standby::offer_file_copies(&cluster);
         tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
         let remotes = RemoteClusters::new(Arc::clone(&settings)).with_tls(config.tls.clone());
         let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;
@@ -248,7 +248,7 @@ impl Node {
     pub async fn leave(&self) {
         self.services.indices.stop_reconciling();
         self.services.cluster.leave().await;
-        tandem_failover::shutdown::tell_leaders(&self.services).await;
+        tandem_failover::election::shutdown::tell_leaders(&self.services).await;
     }
 
     /// Flushes and closes every shard, and stops every task.

@@ -47,6 +47,7 @@ pub mod overrides;
 pub mod pair_removal;
 pub mod pause_cause;
 mod persistent_task;
+pub mod preflight;
 pub mod promotions;
 pub mod push;
 pub mod recovery_order;

@@ -4,7 +4,6 @@
 //! A trial stores nothing, sends no message and is counted in no statistics. Each has one cause of failure if it can, so that a failure
 //! that both clusters have hides no other.
 
-mod catalogue;
 mod client_cas;
 mod indices;
 mod node;
@@ -15,20 +14,20 @@ mod settings;
 mod stored;
 mod write;
 
-pub use catalogue::{About, Kind};
 pub use indices::FileUsers;
 pub use node::{destinations_of, of_snapshots, sign_in_files};
 pub use tandem_ingest::trial::databases_of;
+pub use tandem_state::preflight::{About, Kind};
 
 use crate::Services;
 use crate::ask::{self, ask};
-use catalogue::Nodes;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, feature_level};
 use tandem_state::DiscoveryNode;
+use tandem_state::preflight::Nodes;
 
 /// How long a node may take for its trials.
 pub const NODE_LIMIT: Duration = Duration::from_secs(20);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tandem_analysis::read_copies;
 use tandem_common::settings::analysis::{is_part_of, required_paths};
 use tandem_common::{feature_level, log};
-use tandem_failover::standby::read_files;
+use tandem_failover::group::standby::read_files;
 use tandem_state::ClusterState;
 use tandem_state::definitions::{Definitions, Kind};
 

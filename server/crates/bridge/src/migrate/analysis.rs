@@ -10,9 +10,9 @@ use super::way_back::require_acknowledged;
 use crate::push::{self, target};
 use crate::{Connection, encode};
 use serde_json::{Map, Value};
+use tandem_action::workflow::retry_on_conflict;
 use tandem_common::Result;
 use tandem_common::settings::catalogue::WAIT_FOR_ACTIVE_SHARDS;
-use tandem_failover::workflow::retry_on_conflict;
 use tandem_state::IndexMetadata;
 use tandem_state::push::Push;
 

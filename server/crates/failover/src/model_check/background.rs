@@ -1,8 +1,8 @@
 //! The background tasks of both clusters. Each returns `None` if it has nothing to do.
 
 use super::world::{Message, PAIR, Site, World, identity, other};
-use crate::groups::metadata::modelled;
-use crate::synchronous::modelled::{Link, decide};
+use crate::group::metadata::modelled;
+use crate::group::synchronous::modelled::{Link, decide};
 use std::sync::Arc;
 use tandem_common::IndexUuid;
 use tandem_state::command::groups::{GroupCommand, SetAloneAfter, TakeMetadata, TakeStep};

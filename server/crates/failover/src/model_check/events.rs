@@ -1,8 +1,8 @@
 //! What can happen to a pair: faults, requests of applications, and the commands of an operator.
 
 use super::world::{FALLBACK_TIMEOUT, GROUP, Message, NAMES, NOW_MILLIS, Network, PAIR, Promise, Site, WITNESS, World, identity, other};
-use crate::groups::promote::members_to_open;
-use crate::synchronous::{self, settings::lifted_by_update};
+use crate::group::promote::members_to_open;
+use crate::group::synchronous::{self, settings::lifted_by_update};
 use std::sync::Arc;
 use tandem_common::PrimaryTerm;
 use tandem_common::settings::catalogue::{ALONE_AFTER, MAY_HOLD_WRITES};

@@ -1,16 +1,16 @@
 //! What a status request would observe in a world.
 
 use super::world::{GROUP, NOW_MILLIS, Site, WITNESS, World, identity, other};
-use crate::assessment::election::Report;
-use crate::assessment::observations::{NodeLease, Observations, Observed, Stream, Survey};
-use crate::assessment::pair::{self, PeerAnswer, Reports};
-use crate::assessment::site::{self, ArchiveReport, SiteReport};
-use crate::lead::situation::from_state;
+use crate::election::situation::from_state;
 use std::time::Duration;
 use tandem_api::protection::ProtectionStatus;
 use tandem_cluster::lead::{Situation, Standing, may_serve};
 use tandem_common::env::clock;
 use tandem_following::status::Lag;
+use tandem_protection::election::Report;
+use tandem_protection::observations::{NodeLease, Observations, Observed, Stream, Survey};
+use tandem_protection::pair::{self, PeerAnswer, Reports};
+use tandem_protection::site::{self, ArchiveReport, SiteReport};
 use tandem_proto::history::WatchedIndex;
 use tandem_state::lead::Blocked;
 

@@ -3,9 +3,9 @@
 //! The commands, the answer of the standby and the verdict are the product's. Asking is an event of its own, so every order is tried.
 
 use super::world::{Acknowledgement, GROUP, Guard, NAMES, Network, PAIR, Setup, Site, World, identity, other};
-use crate::operations::rebuilt;
-use crate::replaced_leader::note;
-use crate::replaced_leader::verdict::{StandbyCalls, Verdict, decide};
+use crate::election::replaced_leader::note;
+use crate::election::replaced_leader::verdict::{StandbyCalls, Verdict, decide};
+use crate::switchover::rebuilt;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;

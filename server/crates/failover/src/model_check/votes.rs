@@ -1,8 +1,8 @@
 //! Runs the voting protocol. Each round begins with empty memory, as under a new cluster manager.
 
 use super::world::{GROUP, NOW_MILLIS, PAIR, Site, WITNESS, World, identity, other};
-use crate::lead::situation::from_state;
-use crate::readiness::LAG_MAX;
+use crate::election::situation::from_state;
+use crate::observe::readiness::LAG_MAX;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::lead::{Ask, Contender, Decision, Held, Reply, Request, Situation, Step, Voter};

@@ -1,6 +1,6 @@
 //! Two clusters and a witness, the links between them, and what their clients have been promised.
 
-use crate::synchronous;
+use crate::group::synchronous;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;

@@ -3,7 +3,6 @@
 use super::pair::PairCall;
 use super::replay;
 use super::retry_once;
-use crate::assessment::site::{ReportPurpose, SiteReport};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -17,6 +16,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::security::User;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_following::{CcrServices, roles};
+use tandem_protection::site::{ReportPurpose, SiteReport};
 use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::definitions::{Definitions, Digests};

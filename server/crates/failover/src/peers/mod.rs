@@ -1,9 +1,12 @@
 //! The other clusters of groups and operations: which connection reaches each (`connections`), and what they ask of each other (`calls`).
 
+pub(crate) mod allowlists;
 pub(crate) mod calls;
 mod connections;
 pub(crate) mod pair;
 pub(crate) mod replay;
+pub(crate) mod revocation;
+pub(crate) mod split_brain;
 
 pub use connections::peer_feature_level;
 pub(crate) use connections::{

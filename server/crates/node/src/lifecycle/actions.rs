@@ -201,7 +201,7 @@ impl Attempt<'_> {
             }
         }
         // A standby that is away must not hold up the policy, so its failure is only logged.
-        tandem_failover::force_merge::on_standby(self.services, &context, &self.present(), merge).await;
+        tandem_failover::group::force_merge::on_standby(self.services, &context, &self.present(), merge).await;
         Ok(())
     }
 

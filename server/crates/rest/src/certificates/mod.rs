@@ -17,7 +17,7 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DUAL_MODE;
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, NodeId, Result};
-use tandem_failover::lead::{self, RotationRequest};
+use tandem_failover::election::{self, RotationRequest};
 use tandem_tls::{Description, Port};
 
 const PORTS: [Port; 2] = [Port::Http, Port::Transport];
@@ -101,7 +101,7 @@ async fn rotate_ca(app: App, call: Call) -> Result<Response> {
     // Unlike a reload, it can lock every client out.
     require_full_admin(&app.services, &call.context, "rotating the CA")?;
     let request: RotationRequest = remotes::body(call.required_json()?)?;
-    let trusted_cas = lead::rotate_ca(&app.services, request).await?;
+    let trusted_cas = election::rotate_ca(&app.services, request).await?;
     Response::ok(&RotationJson { step: request.step.as_str().to_owned(), trusted_cas })
 }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use tandem_action::read::contexts::is_foreign;
 use tandem_common::json::to_bytes;
 use tandem_common::{Error, Result};
-use tandem_failover::relay::{self, Kind, Purpose};
+use tandem_failover::forwarding::{self, Kind, Purpose};
 
 const SEARCH: &str = "indices:data/read/search";
 pub(super) const MULTI_SEARCH: &str = "indices:data/read/msearch";
@@ -62,9 +62,9 @@ pub(super) async fn free(handler: Handler, app: App, origin: &Origin, mut call: 
     if foreign.is_empty() || origin.uri.path().trim_end_matches('/').ends_with("/_all") {
         return handler(app, call).await;
     }
-    let request = relay::Request { body: body_with(key, foreign)?, ..origin.request(&call) };
+    let request = forwarding::Request { body: body_with(key, foreign)?, ..origin.request(&call) };
     let purpose = Purpose { kind: Kind::Context, indices: None };
-    let forwarded = relay::forward(&app.services, &call.context, &purpose, &request).await;
+    let forwarded = forwarding::forward(&app.services, &call.context, &purpose, &request).await;
     let there = match forwarded {
         Ok(Some(response)) => Response::of_relayed(response),
         Err(error) if error.status() < 500 => return Err(error),

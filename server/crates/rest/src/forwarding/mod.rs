@@ -1,7 +1,7 @@
 //! Passes the requests of applications between the two clusters of a group with `forward_requests`.
 //!
 //! It stands between the guard and the handlers, so a request is checked here before it is forwarded, and again where it runs.
-//! [`tandem_failover::relay`] decides where that is.
+//! [`tandem_failover::forwarding`] decides where that is.
 
 mod contexts;
 mod partial;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use tandem_action::write::bulk::BulkItemResponse;
 use tandem_common::audit_trail::Forwarding;
 use tandem_common::{Error, Result, Subject};
-use tandem_failover::relay;
+use tandem_failover::forwarding;
 
 /// How a request has arrived.
 pub(crate) struct Origin {
@@ -42,8 +42,8 @@ impl<S: Sync> FromRequestParts<S> for Origin {
 
 impl Origin {
     /// Returns the request for the other cluster. A body that came as the parameter `source` has been read already.
-    fn request(&self, call: &Call) -> relay::Request {
-        relay::Request {
+    fn request(&self, call: &Call) -> forwarding::Request {
+        forwarding::Request {
             method: self.method.to_string(),
             path: self.uri.path().to_owned(),
             params: call.params.iter().filter(|(name, _)| name != "source" && name != "source_content_type").cloned().collect(),
@@ -79,7 +79,7 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     let purpose = purpose::of(&app, &origin, &call);
     let request = purpose.as_ref().map(|purpose| (purpose, origin.request(&call)));
     if let Some((purpose, request)) = &request
-        && let Some(response) = relay::forward(&app.services, &context, purpose, request).await?
+        && let Some(response) = forwarding::forward(&app.services, &context, purpose, request).await?
     {
         context.audit.with(|details| details.forwarding = Some(Forwarding::Sent));
         return Ok(Response::of_relayed(response));
@@ -87,13 +87,13 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     let local = handler(app.clone(), call);
     let state = app.services.cluster.state();
     let response = match &request {
-        Some((purpose, request)) if purpose.kind == relay::Kind::Read && state.refuses_stale_reads() => {
+        Some((purpose, request)) if purpose.kind == forwarding::Kind::Read && state.refuses_stale_reads() => {
             partial::read_or_forward(&app, &context, purpose, request, local).await?
         }
         _ => local.await?,
     };
     if let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response))).filter(|_| response.status() < 300) {
-        relay::show_on_standby(&app.services, &context, &purpose).await;
+        forwarding::show_on_standby(&app.services, &context, &purpose).await;
     }
     Ok(response)
 }

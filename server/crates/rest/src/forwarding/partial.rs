@@ -7,7 +7,7 @@ use serde::Deserialize;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Result};
-use tandem_failover::relay::{self, LocalRead, Purpose};
+use tandem_failover::forwarding::{self, LocalRead, Purpose};
 
 /// How often a read that is still running checks whether the local copy can answer it.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -20,11 +20,11 @@ pub(super) async fn read_or_forward(
     app: &App,
     context: &Context,
     purpose: &Purpose,
-    request: &relay::Request,
+    request: &forwarding::Request,
     local: BoxFuture<'static, Result<Response>>,
 ) -> Result<Response> {
     let mut local = local;
-    let forward = |progress| relay::forward_read(&app.services, context, purpose, request, progress);
+    let forward = |progress| forwarding::forward_read(&app.services, context, purpose, request, progress);
     let when_slow = if GETS.contains(&context.action.0) { LocalRead::Incomplete } else { LocalRead::Running };
     let outcome = loop {
         if let Some(outcome) = clock::timeout(RECHECK_INTERVAL, &mut local).await {
@@ -34,7 +34,7 @@ pub(super) async fn read_or_forward(
             return Ok(Response::of_relayed(response));
         }
     };
-    if relay::may_be_outdated(&app.services)
+    if forwarding::may_be_outdated(&app.services)
         && lacks_shards(&outcome)
         && let Some(response) = forward(LocalRead::Incomplete).await?
     {

@@ -13,7 +13,7 @@ use tandem_action::monitor::tasks::TaskId;
 use tandem_action::read::contexts::is_foreign;
 use tandem_common::settings::split_list;
 use tandem_common::{Error, Result};
-use tandem_failover::relay::{Kind, Purpose};
+use tandem_failover::forwarding::{Kind, Purpose};
 use tandem_state::ClusterState;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 

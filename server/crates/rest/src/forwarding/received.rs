@@ -6,14 +6,14 @@ use futures::future::BoxFuture;
 use http::header::CONTENT_TYPE;
 use http::request::Parts;
 use tandem_common::{Error, Result};
-use tandem_failover::relay;
+use tandem_failover::forwarding;
 
 /// Marks a request that another cluster has forwarded. No header can set it.
 #[derive(Clone, Copy)]
 pub(super) struct Forwarded;
 
-impl relay::Handler for Dispatcher {
-    fn run(&self, request: relay::Request) -> BoxFuture<'_, Result<relay::Response>> {
+impl forwarding::Handler for Dispatcher {
+    fn run(&self, request: forwarding::Request) -> BoxFuture<'_, Result<forwarding::Response>> {
         Box::pin(async move {
             let head = head_of(&request)?;
             self.answer_forwarded(head, request.body, request.user).await?.into_relayed()
@@ -21,7 +21,7 @@ impl relay::Handler for Dispatcher {
     }
 }
 
-fn head_of(request: &relay::Request) -> Result<Parts> {
+fn head_of(request: &forwarding::Request) -> Result<Parts> {
     let mut params = Params::default();
     for (name, value) in &request.params {
         params.set(name, value.clone());

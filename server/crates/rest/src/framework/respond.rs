@@ -21,7 +21,7 @@ use serde_json::json;
 use std::io::{Read as _, Write as _};
 use tandem_action::ShardsHeader;
 use tandem_common::{Error, Result, blocking, budget, log};
-use tandem_failover::relay;
+use tandem_failover::forwarding;
 
 const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
 
@@ -131,7 +131,7 @@ impl Response {
     }
 
     /// The response of another cluster to a forwarded request. Of its headers, only those that a handler sets are taken.
-    pub(crate) fn of_relayed(relayed: relay::Response) -> Self {
+    pub(crate) fn of_relayed(relayed: forwarding::Response) -> Self {
         let mut response = Self::new(relayed.status, Content::Json(relayed.body.into()));
         for (name, value) in relayed.headers {
             if let Some(name) = [WARNING, LOCATION].into_iter().find(|known| known.as_str() == name) {
@@ -142,10 +142,10 @@ impl Response {
     }
 
     /// Returns the response for the cluster that has forwarded the request.
-    pub(crate) fn into_relayed(self) -> Result<relay::Response> {
+    pub(crate) fn into_relayed(self) -> Result<forwarding::Response> {
         let Content::Json(body) = self.content else { return Err(Error::internal("the response to a forwarded request is not JSON")) };
         let headers = self.headers.iter().map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()));
-        Ok(relay::Response { status: self.status, headers: headers.collect(), body: body.into() })
+        Ok(forwarding::Response { status: self.status, headers: headers.collect(), body: body.into() })
     }
 
     /// Adds a header, unless `value` is not a valid header value.

@@ -18,7 +18,7 @@ use tandem_action::admin::get_index::{self, IndexDescription};
 use tandem_action::admin::{delete_index, open_close, put_mapping};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Context, Error, Result};
-use tandem_failover::force_merge::in_both_regions;
+use tandem_failover::group::force_merge::in_both_regions;
 use tandem_security::audit::AuditedChange;
 use tandem_state::resolve::{IndexNames, IndicesOptions, Purpose};
 

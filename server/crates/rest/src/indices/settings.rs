@@ -10,7 +10,7 @@ use tandem_action::admin::{get_index, put_settings};
 use tandem_common::pattern::matches;
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Result, Settings};
-use tandem_failover::synchronous;
+use tandem_failover::group::synchronous;
 use tandem_state::resolve::IndicesOptions;
 
 const READ: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];

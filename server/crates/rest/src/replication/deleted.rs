@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tandem_api::replication::{DeletedIndexJson, DeletedJson, DeletedListJson, UndeletedJson};
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, Result};
-use tandem_failover::deleted::{self, RestoreRequest};
+use tandem_failover::recovery::deleted::{self, RestoreRequest};
 use tandem_following::retired::RetiredIndex;
 use tandem_state::deleted::DeletedDefinition;
 

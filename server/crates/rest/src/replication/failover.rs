@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_api::replication::{LacksJson, PromotedJson, PromotedShardJson, PromotionJson, Reachability};
 use tandem_common::{Action, Result};
-use tandem_failover::readiness;
+use tandem_failover::observe::readiness;
 use tandem_following::promote::{self, PromoteRequest, Promoted, PromotedShard};
 use tandem_state::definitions::Lacks;
 

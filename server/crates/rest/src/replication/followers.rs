@@ -11,7 +11,7 @@ use http::Method;
 use std::time::Duration;
 use tandem_api::replication::{FollowerJson, FollowersJson, OwnFollowerJson, RetainedJson};
 use tandem_common::{Action, Error, Result};
-use tandem_failover::followers::{self, Follower, KeptHistory};
+use tandem_failover::observe::followers::{self, Follower, KeptHistory};
 use tandem_state::resolve::IndicesOptions;
 
 const PARSER: &str = "ForgetFollowerRequestParser";

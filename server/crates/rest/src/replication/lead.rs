@@ -14,7 +14,7 @@ use tandem_api::replication::{
 };
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result, Subject};
-use tandem_failover::lead::{self, Clones, LeadStatus, Report};
+use tandem_failover::election::{self, Clones, LeadStatus, Report};
 use tandem_state::groups::{Failover, FailoverMode, Peer};
 use tandem_state::lead::{Mode, Record, Vote};
 
@@ -41,11 +41,11 @@ async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
     let name = call.value("name");
     if call.context.subject == Subject::Everyone && app.services.authenticator.is_enabled() {
         // A stranger learns no names, and cannot tell an unknown group from one that is led elsewhere.
-        let leads = lead::leader(&app.services, &call.context, name, None).refusal.is_none();
+        let leads = election::leader(&app.services, &call.context, name, None).refusal.is_none();
         let body = LeaderJson { group: name.to_owned(), leads, leader: None, epoch: None, reason: None };
         return Json::with_status(if leads { 200 } else { 503 }, &body);
     }
-    let leader = lead::leader(&app.services, &call.context, name, call.params.text("index"));
+    let leader = election::leader(&app.services, &call.context, name, call.params.text("index"));
     let status = match (&leader.refusal, &leader.name) {
         (None, _) => 200,
         (Some(_), Some(_)) => 503,
@@ -61,7 +61,7 @@ async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
 async fn get(app: App, call: Call) -> Result<Json<FailoverStatusJson>> {
     let name = call.value("name");
     app.services.cluster.state().group(name)?;
-    let status = lead::status(&app.services, &call.context, name).await;
+    let status = election::status(&app.services, &call.context, name).await;
     Json::ok(&match status {
         Some(status) => FailoverStatusJson::On(Box::new(lead_json(&status))),
         None => FailoverStatusJson::Off { mode: Mode::Off.as_str() },
@@ -70,13 +70,13 @@ async fn get(app: App, call: Call) -> Result<Json<FailoverStatusJson>> {
 
 async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let failover = parse_failover(&call.required_json()?)?.ok_or_else(not_an_object)?;
-    lead::reconfigure(&app.services, &call.context, call.value("name"), failover).await?;
+    election::reconfigure(&app.services, &call.context, call.value("name"), failover).await?;
     Json::acknowledged()
 }
 
 async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let accept_two_leaders = call.params.bool("accept_two_leaders", false)?;
-    lead::switch_off(&app.services, &call.context, call.value("name"), accept_two_leaders).await?;
+    election::switch_off(&app.services, &call.context, call.value("name"), accept_two_leaders).await?;
     Json::acknowledged()
 }
 
@@ -86,7 +86,7 @@ async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
     let one = |vote: &Vote| {
         let record = &*vote.record;
         VoteJson {
-            record: record_json(record, lead::accepted_in_sync(vote).into_iter()),
+            record: record_json(record, election::accepted_in_sync(vote).into_iter()),
             group: record.group.clone(),
             voters: record.voters().map(|voter| voter_json(record, voter)).collect(),
             clones: clones_json(record, &Clones::known_to(vote)),
@@ -97,7 +97,7 @@ async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
 }
 
 async fn keep(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    lead::keep(&app.services, &call.context).await?;
+    election::keep(&app.services, &call.context).await?;
     Json::acknowledged()
 }
 
@@ -215,8 +215,8 @@ fn contacted_voter_json(record: &Record, report: &Report, voter: &Peer) -> Conta
         voter: voter_json(record, voter),
         reachable: failure.map(Option::is_none),
         error: failure.cloned().flatten(),
-        objection: objection.map(lead::describe_objection),
-        objection_type: objection.map(lead::objection_type).map(str::to_owned),
+        objection: objection.map(election::describe_objection),
+        objection_type: objection.map(election::objection_type).map(str::to_owned),
     }
 }
 
@@ -225,7 +225,7 @@ fn clones_json<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>
         cluster: record.name_of(&clones.cluster).to_owned(),
         heard: clones.heard.clone(),
         barred: clones.barred.clone(),
-        reason: lead::describe_clones(record, clones),
+        reason: election::describe_clones(record, clones),
     }))
 }
 

@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use tandem_action::monitor::remote_info::RemoteInfo;
 use tandem_bridge::push::{self, Overview};
 use tandem_common::{Action, Context, Result};
-use tandem_failover::followers::{self, Follower};
-use tandem_failover::lead;
-use tandem_failover::readiness::{self, LeaderReadiness, Problem};
-use tandem_failover::synchronous::PartStatus;
+use tandem_failover::election;
+use tandem_failover::group::synchronous::PartStatus;
+use tandem_failover::observe::followers::{self, Follower};
+use tandem_failover::observe::readiness::{self, LeaderReadiness, Problem};
 use tandem_following::CcrServices;
 use tandem_following::rule_progress::RuleStats;
 use tandem_following::stats::{self, CopyingStats, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
@@ -81,11 +81,11 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     text.synchronous(&kept);
     text.rules(&rules);
     text.pushes(&pushes);
-    let ages = tandem_failover::groups::moment_ages(services, context).await;
+    let ages = tandem_failover::group::moment_ages(services, context).await;
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
     text.leads(services).await;
-    let count = tandem_failover::promotions::with_two_leaders(services, &Context::background(ACTION)).len().to_string();
+    let count = tandem_failover::observe::promotions::with_two_leaders(services, &Context::background(ACTION)).len().to_string();
     text.series("two_leaders", "gauge", "Groups and indices that take writes both here and in another cluster.", [(String::new(), count)]);
     text.readiness(&ready);
     text.0.push_str(&crate::certificates::metrics(&app, &call).await);
@@ -114,14 +114,14 @@ impl Text {
         let state = services.cluster.state();
         let mut groups = Vec::new();
         let context = Context::background(ACTION);
-        let statuses = tandem_common::join_all(state.groups.keys().map(|name| lead::status(services, &context, name))).await;
+        let statuses = tandem_common::join_all(state.groups.keys().map(|name| election::status(services, &context, name))).await;
         for (group, status) in state.groups.values().zip(statuses) {
             let Some(status) = status else { continue };
             let values = [
                 u64::from(!status.lease_left.is_zero()),
                 status.record.epoch,
                 status.heirs.len() as u64,
-                u64::from(lead::is_ready(&state, group)),
+                u64::from(election::is_ready(&state, group)),
             ];
             groups.push((labels(&[("group", &group.name)]), values));
         }

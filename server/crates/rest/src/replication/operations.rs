@@ -18,7 +18,7 @@ use tandem_api::replication::{
 use tandem_common::env::clock;
 use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
-use tandem_failover::operations::{self, OperationRequest, Selection, Submitted};
+use tandem_failover::switchover::{self, OperationRequest, Selection, Submitted};
 use tandem_following::promote::Promoted;
 use tandem_state::DeltaOutcome;
 use tandem_state::groups::Peer;
@@ -73,9 +73,9 @@ async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Json<OperationJson>
     };
     let waits = call.params.bool("wait_for_completion", false)?;
     // `timeout` is about the wait. A short one must not fail the checks.
-    let Submitted { mut operation, warning_types } = operations::submit_request(&app.services, &within(call, WAIT), request).await?;
+    let Submitted { mut operation, warning_types } = switchover::submit_request(&app.services, &within(call, WAIT), request).await?;
     if waits && !operation.id.is_empty() {
-        operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
+        operation = switchover::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
     if !operation.id.is_empty() {
         // Even a response that has waited may come before the end, or tell of a failure.
@@ -95,18 +95,18 @@ fn waiting(call: &Call) -> Result<Context> {
 }
 
 async fn list(app: App, call: Call) -> Result<Json<OperationsJson>> {
-    let all = operations::list(&app.services, &call.context).iter().map(|operation| render(&app, operation)).collect();
+    let all = switchover::list(&app.services, &call.context).iter().map(|operation| render(&app, operation)).collect();
     Json::ok(&OperationsJson { operations: all })
 }
 
 async fn get(app: App, call: Call) -> Result<Json<OperationJson>> {
     let waits = call.params.bool("wait_for_completion", false)?;
-    Json::ok(&render(&app, &*operations::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
+    Json::ok(&render(&app, &*switchover::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
 }
 
 async fn cancel(app: App, call: Call) -> Result<Json<OperationJson>> {
     let force = call.params.bool("force", false)?;
-    Json::ok(&render(&app, &*operations::cancel(&app.services, &call.context, call.value("id"), force).await?))
+    Json::ok(&render(&app, &*switchover::cancel(&app.services, &call.context, call.value("id"), force).await?))
 }
 
 async fn allow(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -118,7 +118,7 @@ async fn allow(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
             _ => return Err(field.unknown()),
         }
     }
-    operations::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
+    switchover::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
     Json::acknowledged()
 }
 

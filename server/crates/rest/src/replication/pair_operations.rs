@@ -9,7 +9,7 @@ use http::Method;
 use tandem_api::pair_operations::{MaintenanceRequest, PairOperation};
 use tandem_common::Result;
 use tandem_common::units::parse_time;
-use tandem_failover::pair_operations::{self, PairAction, RunMode};
+use tandem_failover::pair::{self, PairAction, RunMode};
 
 const MAINTENANCE: &str = "/_plugins/_replication/_protection/_maintenance";
 const PARAMETERS: &[&[&str]] = &[&["dry_run"]];
@@ -49,5 +49,5 @@ async fn remove(app: App, call: Call) -> Result<Json<PairOperation>> {
 
 async fn execute(app: &App, call: &Call, action: PairAction) -> Result<Json<PairOperation>> {
     let mode = if call.params.bool("dry_run", false)? { RunMode::DryRun } else { RunMode::Apply };
-    Json::ok(&pair_operations::execute(&app.services, &call.context, action, mode).await?)
+    Json::ok(&pair::execute(&app.services, &call.context, action, mode).await?)
 }

@@ -8,7 +8,7 @@ use http::Method;
 use std::collections::BTreeSet;
 use tandem_api::protection::{LossExtent, ProtectionState, ProtectionStatus};
 use tandem_common::Result;
-use tandem_failover::pair_status;
+use tandem_failover::observe::pair_status;
 use tandem_following::CcrServices;
 
 /// Returns the routes of this module.

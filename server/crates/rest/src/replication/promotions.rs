@@ -10,7 +10,7 @@ use http::Method;
 use tandem_api::replication::{PromotionRecordJson, PromotionsJson, RecordedReadinessJson, SplitJson};
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Result};
-use tandem_failover::promotions::{self, Separated};
+use tandem_failover::observe::promotions::{self, Separated};
 use tandem_following::promote::PROMOTE;
 use tandem_state::promotions::{Promotion, Split};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_api::pair_setup::{IntroductionJson, ProtectionShareJson};
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result};
-use tandem_failover::protect::{self, Introduction, Request};
+use tandem_failover::pair::protect::{self, Introduction, Request};
 
 const PATH: &str = "/_plugins/_replication/_protection";
 pub(super) const PROTECT: Action = Action("cluster:admin/plugins/replication/protect");

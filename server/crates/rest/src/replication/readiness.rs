@@ -11,8 +11,10 @@ use tandem_api::replication::{
 use tandem_common::units::iso_time;
 use tandem_common::wording::plain;
 use tandem_common::{Action, Result};
-use tandem_failover::readiness::trials::{FailedTrial, Trials};
-use tandem_failover::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem, StandbyReadiness};
+use tandem_failover::observe::readiness::trials::{FailedTrial, Trials};
+use tandem_failover::observe::readiness::{
+    self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem, StandbyReadiness,
+};
 use tandem_security::access;
 use tandem_state::last_readiness::LastReadiness;
 

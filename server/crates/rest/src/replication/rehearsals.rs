@@ -12,7 +12,7 @@ use tandem_api::replication::{
 };
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
-use tandem_failover::rehearsal::{self, RehearsalRequest};
+use tandem_failover::drill::{self, RehearsalRequest};
 use tandem_security::access;
 use tandem_state::rehearsals::{Activity, Assessment, Contents, Ending, Phase, Rehearsal, Schedule, TrialResult};
 
@@ -54,28 +54,28 @@ fn read(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
 
 async fn open(app: App, call: Call) -> Result<Json<RehearsalJson>> {
     let (request, None) = read(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
-    let opened = rehearsal::open(&app.services, &call.context, call.value("name"), request).await?;
+    let opened = drill::open(&app.services, &call.context, call.value("name"), request).await?;
     Json::ok(&rehearsal_json(&app, &call, &opened))
 }
 
 async fn end(app: App, call: Call) -> Result<Json<RehearsalJson>> {
-    let ended = rehearsal::end(&app.services, &call.context, call.value("name")).await?;
+    let ended = drill::end(&app.services, &call.context, call.value("name")).await?;
     Json::ok(&rehearsal_json(&app, &call, &ended))
 }
 
 async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let (request, Some(schedule)) = read(&call)? else { return Err(Error::illegal_argument("the body lacks [schedule]")) };
-    rehearsal::put_schedule(&app.services, &call.context, call.value("name"), schedule, request).await?;
+    drill::put_schedule(&app.services, &call.context, call.value("name"), schedule, request).await?;
     Json::acknowledged()
 }
 
 async fn delete_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    rehearsal::delete_schedule(&app.services, &call.context, call.value("name")).await?;
+    drill::delete_schedule(&app.services, &call.context, call.value("name")).await?;
     Json::acknowledged()
 }
 
 async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
-    let (rehearsals, schedules) = rehearsal::list(&app.services, &call.context);
+    let (rehearsals, schedules) = drill::list(&app.services, &call.context);
     let schedule = |(group, Schedule { definition, next_millis, terms }): (String, Schedule)| RehearsalScheduleJson {
         group,
         schedule: definition,
@@ -90,12 +90,12 @@ async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
 }
 
 async fn get(app: App, call: Call) -> Result<Json<RehearsalJson>> {
-    let found = rehearsal::get(&app.services, &call.context, call.value("id"))?;
+    let found = drill::get(&app.services, &call.context, call.value("id"))?;
     Json::ok(&rehearsal_json(&app, &call, &found))
 }
 
 async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    rehearsal::forget(&app.services, &call.context, call.value("id")).await?;
+    drill::forget(&app.services, &call.context, call.value("id")).await?;
     Json::acknowledged()
 }
 

@@ -6,7 +6,7 @@ use tandem_api::replication::{
     SynchronousJson,
 };
 use tandem_common::units::{format_time, iso_time};
-use tandem_failover::synchronous::{GroupSynchronous, PartStatus};
+use tandem_failover::group::synchronous::{GroupSynchronous, PartStatus};
 use tandem_following::sections::{DelayStatus, RestLeaderStatus, SynchronousState};
 use tandem_state::groups::Moment;
 

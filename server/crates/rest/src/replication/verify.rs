@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_action::task_manager::TaskFilter;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result};
-use tandem_failover::groups;
+use tandem_failover::group;
 use tandem_following::CcrServices;
 use tandem_following::verify::{self, Depth, Difference, VerifiedShard, VerifyOptions, VerifyProgress};
 
@@ -43,7 +43,7 @@ async fn verify_index(app: App, call: Call) -> Result<Json<ResultOrTaskJson<Veri
 
 async fn verify_group(app: App, call: Call) -> Result<Json<ResultOrTaskJson<GroupVerifiedJson>>> {
     let name = call.value("name").to_owned();
-    let members = groups::verifiable_members(&app.services, &call.context, &name)?;
+    let members = group::verifiable_members(&app.services, &call.context, &name)?;
     run(&app, &call, format!("verify group [{name}]"), move |services, context, options| async move {
         Ok(GroupVerifiedJson::of(&name, &verify::verify_indices(&services, &context, &members, &options).await))
     })

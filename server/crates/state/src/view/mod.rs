@@ -7,6 +7,8 @@
 mod follower;
 mod group;
 mod leader;
+mod reported;
 
 pub use follower::{CachedSync, FollowerPhase, StaleCause, SyncState};
 pub use leader::{FenceKind, WriteFence};
+pub use reported::{Lag, SynchronousState};

@@ -13,7 +13,8 @@ use http::Method;
 use render::{MomentsJson, group_json, group_promotion_json, group_status_json, joined_json};
 use tandem_api::replication::{GroupJson, GroupPlanJson, GroupPromotionJson, GroupStatusJson, GroupsJson, JoinedJson, ResumedJson};
 use tandem_common::{Action, Result};
-use tandem_failover::{group_api, groups, operations, readiness};
+use tandem_failover::observe::readiness;
+use tandem_failover::{admin, group, switchover};
 
 const PATH: &str = "/_plugins/_replication/_group/{name}";
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
@@ -65,31 +66,31 @@ async fn put(app: App, call: Call) -> Result<Json<JoinedJson>> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
-    let joined = group_api::put(&app.services, &call.context, request).await?;
+    let joined = admin::put(&app.services, &call.context, request).await?;
     Json::ok(&joined_json(joined))
 }
 
 async fn plan(app: App, call: Call) -> Result<Json<GroupPlanJson>> {
     match read::group(&call) {
-        Ok(request) => Json::ok(&GroupPlanJson { missing: group_api::missing(&app.services, &call.context, request).await? }),
+        Ok(request) => Json::ok(&GroupPlanJson { missing: admin::missing(&app.services, &call.context, request).await? }),
         Err(error) => unread(error),
     }
 }
 
 async fn get(app: App, call: Call) -> Result<Json<GroupJson>> {
-    let (group, members) = groups::get(&app.services, &call.context, call.value("name"))?;
+    let (group, members) = group::get(&app.services, &call.context, call.value("name"))?;
     Json::ok(&group_json(&group, members))
 }
 
 async fn list(app: App, call: Call) -> Result<Json<GroupsJson>> {
-    let all = groups::list(&app.services, &call.context).into_iter().map(|(group, members)| group_json(&group, members));
-    let remembered = call.params.bool("include_remembered", false)?.then(|| operations::remembered_groups(&app.services, &call.context));
+    let all = group::list(&app.services, &call.context).into_iter().map(|(group, members)| group_json(&group, members));
+    let remembered = call.params.bool("include_remembered", false)?.then(|| switchover::remembered_groups(&app.services, &call.context));
     Json::ok(&GroupsJson { groups: all.collect(), remembered })
 }
 
 async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let accept_data_loss = call.params.bool("accept_data_loss", false)?;
-    group_api::delete(&app.services, &call.context, call.value("name"), accept_data_loss).await?;
+    admin::delete(&app.services, &call.context, call.value("name"), accept_data_loss).await?;
     Json::acknowledged()
 }
 
@@ -99,7 +100,7 @@ async fn set_alone_after(app: App, call: Call) -> Result<Json<AcknowledgedJson>>
         Ok(limit) => limit,
         Err(error) => return unread(error),
     };
-    groups::set_alone_after(&app.services, &call.context, call.value("name"), limit, accept_data_loss).await?;
+    group::set_alone_after(&app.services, &call.context, call.value("name"), limit, accept_data_loss).await?;
     Json::acknowledged()
 }
 
@@ -108,7 +109,7 @@ async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
         Ok(reason) => reason,
         Err(error) => return unread(error),
     };
-    groups::pause(&app.services, &call.context, call.value("name"), reason).await?;
+    group::pause(&app.services, &call.context, call.value("name"), reason).await?;
     Json::acknowledged()
 }
 
@@ -117,7 +118,7 @@ async fn resume(app: App, call: Call) -> Result<Json<ResumedJson>> {
         Ok(force) => force,
         Err(error) => return unread(error),
     };
-    let still_paused = groups::resume(&app.services, &call.context, call.value("name"), force).await?;
+    let still_paused = group::resume(&app.services, &call.context, call.value("name"), force).await?;
     Json::ok(&ResumedJson { acknowledged: true, still_paused: non_empty(still_paused) })
 }
 
@@ -127,7 +128,7 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
         Err(error) => return unread(error),
     };
     let (name, dry_run) = (call.value("name"), request.dry_run);
-    let body = group_promotion_json(name, &group_api::promote(&app.services, &call.context, name, request).await?);
+    let body = group_promotion_json(name, &admin::promote(&app.services, &call.context, name, request).await?);
     if !dry_run {
         return Json::ok(&body);
     }
@@ -138,12 +139,12 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
 
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
     let verbose = call.params.bool("verbose", false)?;
-    let status = group_api::status(&app.services, &call.context, call.value("name")).await?;
+    let status = admin::status(&app.services, &call.context, call.value("name")).await?;
     Json::ok(&group_status_json(&status, two_leaders(&app, &call, Some(&status.group.name)), verbose))
 }
 
 async fn moments(app: App, call: Call) -> Result<Json<MomentsJson>> {
     let verbose = call.params.bool("verbose", false)?;
-    let (group, _) = groups::get(&app.services, &call.context, call.value("name"))?;
+    let (group, _) = group::get(&app.services, &call.context, call.value("name"))?;
     Json::ok(&MomentsJson::of(&app.services.cluster.state(), &group, verbose))
 }

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::units::parse_time;
 use tandem_common::{Error, Result};
-use tandem_failover::delay::Target;
-use tandem_failover::group_api::GroupRequest;
-use tandem_failover::groups::GroupPromotion;
+use tandem_failover::admin::GroupRequest;
+use tandem_failover::group::GroupPromotion;
+use tandem_failover::group::delay::Target;
 use tandem_mapping::field_types::{DateFormat, Rounding};
 
 /// Reads the definition of a group.

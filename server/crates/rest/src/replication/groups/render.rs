@@ -15,9 +15,9 @@ use tandem_api::replication::{
     GroupStatusJson, IndexCutJson, JoinedJson, MomentLabelJson, OwnGroupStatusJson, ShardCutJson, SplitJson, WayBackJson,
 };
 use tandem_common::units::iso_time;
-use tandem_failover::delay::{IndexCut, Plan, ShardCut};
-use tandem_failover::group_api::{GroupStatus, Joined};
-use tandem_failover::groups::PromotedGroup;
+use tandem_failover::admin::{GroupStatus, Joined};
+use tandem_failover::group::PromotedGroup;
+use tandem_failover::group::delay::{IndexCut, Plan, ShardCut};
 use tandem_following::api::ReplicationStatus;
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};

@@ -13,8 +13,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tandem_api::replication::{LostDiscardJson, LostListJson, LostPageJson, LostPurgeJson, LostReplayJson};
 use tandem_common::{Action, Error, Result, json};
-use tandem_failover::deleted::lost_definitions;
-use tandem_failover::lost_writes::{self, Cursor, Mark, Overwrite, ReplayRequest, Selection};
+use tandem_failover::recovery::deleted::lost_definitions;
+use tandem_failover::recovery::lost_writes::{self, Cursor, Mark, Overwrite, ReplayRequest, Selection};
 
 /// The number of writes in a page, unless `size` says otherwise.
 const SIZE: usize = 100;

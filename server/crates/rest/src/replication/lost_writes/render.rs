@@ -10,8 +10,8 @@ use tandem_api::replication::{
 };
 use tandem_common::IndexUuid;
 use tandem_common::units::iso_time;
-use tandem_failover::deleted::LostDefinition;
-use tandem_failover::lost_writes::{Conflict, Item, Listing, LostIndex, Mark, NodeFailure, Outcome, Page, Report, Verdict};
+use tandem_failover::recovery::deleted::LostDefinition;
+use tandem_failover::recovery::lost_writes::{Conflict, Item, Listing, LostIndex, Mark, NodeFailure, Outcome, Page, Report, Verdict};
 use tandem_state::retired::Retired;
 
 pub(super) fn lost_list_json(listing: Listing, definitions: Vec<LostDefinition>) -> LostListJson {

@@ -1,0 +1,49 @@
+//! Two clusters with one identity: what people are told about them, and their choice of one.
+
+use super::commit;
+use tandem_cluster::lead::{Clones, Objection};
+use tandem_common::{Context, Error, Result, feature_level, log};
+use tandem_following::CcrServices;
+use tandem_protection::election::CLONE_ADVICE;
+use tandem_state::lead::{Change, Record, Vote};
+
+/// Chooses this cluster over all others with its UUID. It also votes again, if it had stopped because it runs on a copied folder.
+///
+/// # Errors
+/// The cluster is below feature level 11, or the change is not committed.
+#[tandem_common::boxed]
+pub async fn keep(services: &CcrServices, context: &Context) -> Result<()> {
+    services.cluster.state().require_feature_level(feature_level::INCARNATIONS, "choosing between copies of a cluster")?;
+    log::warn!("this cluster is chosen over its copies, on request");
+    commit(services, context, "", Change::Keep).await.map(drop)
+}
+
+/// Returns the sentence about two clusters with one identity.
+pub fn describe_clones(record: &Record, clones: &Clones) -> String {
+    let Clones { cluster, heard, barred } = clones;
+    format!("two clusters have run as [{}] at the same time, at [{heard}] and at [{barred}]", record.name_of(cluster))
+}
+
+/// Returns the name of an objection, for programs.
+pub fn objection_type(objection: Objection) -> &'static str {
+    match objection {
+        Objection::Waiting => "waiting",
+        Objection::Unsure => "unsure",
+        Objection::Behind => "behind",
+        Objection::Cloned => "cloned",
+        Objection::Barred => "barred",
+    }
+}
+
+/// Refuses to hand the lead to the contender `uuid` while it is not known which of two clusters that is.
+pub(super) fn refuse_cloned(vote: &Vote, uuid: &str) -> Result<()> {
+    match Clones::known_to(vote).iter().find(|clones| clones.cluster == uuid) {
+        Some(clones) => Err(cloned(&vote.record, clones)),
+        None => Ok(()),
+    }
+}
+
+/// Returns the error for a request that needs the choice of a person first.
+pub(super) fn cloned(record: &Record, clones: &Clones) -> Error {
+    Error::named("illegal_state_exception", 409, format!("{}; {CLONE_ADVICE}", describe_clones(record, clones)))
+}

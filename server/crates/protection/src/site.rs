@@ -1,0 +1,245 @@
+//! What one cluster of a pair tells the other: its assessment of their group, with what else in it bears on a failover.
+
+use crate::findings::{Findings, named};
+use crate::labels::ClusterLabels;
+use crate::leadership::Leadership;
+use crate::observations::Observations;
+use crate::problems::ProblemList;
+use crate::{assess, coverage, data_loss, election, events, fitness};
+use serde::{Deserialize, Serialize};
+use tandem_api::problem::Problem;
+use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
+use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
+use tandem_api::text::{counted, quoted};
+use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
+use tandem_state::groups::{Group, HELD_PREFIX};
+use tandem_state::{ClusterState, DiskLevel};
+
+/// One cluster's half of the status of a pair. It travels between releases, so a new field needs a default.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SiteReport {
+    pub(crate) role: SiteRole,
+    /// How often the group has been promoted, as far as this cluster knows.
+    pub(crate) promotions: u64,
+    pub takes_writes: bool,
+    /// Whether a full disk refuses writes that its role would allow.
+    #[serde(default)]
+    pub(crate) is_full: bool,
+    /// Whether its definition of the group is synchronous.
+    pub(crate) is_synchronous: bool,
+    /// The pattern and the exclusions of that definition.
+    pub(crate) patterns: (String, Vec<String>),
+    pub(crate) indices: usize,
+    pub data_loss: DataLoss,
+    /// On the leader: whether it has acknowledged nothing without the standby. On the standby: whether it still has what it has confirmed.
+    pub(crate) is_in_sync: bool,
+    /// On the standby: whether its readiness has no finding.
+    pub is_ready: bool,
+    /// On the standby: whether it would take over by itself, and why.
+    pub(crate) failover: (bool, String),
+    pub(crate) reaches_witness: Option<bool>,
+    pub(crate) archive: Option<ArchiveSummary>,
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) events: Vec<LeaderChange>,
+}
+
+/// What a report is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReportPurpose {
+    /// Somebody asks now, so every shard of the standby compares itself with its leader.
+    Request,
+    /// Every scraped node polls, so the calls between the clusters must not grow with the number of shards.
+    Metrics,
+}
+
+/// What a cluster believes itself to be, in the order of its claim to be called the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum SiteRole {
+    Standby,
+    FormerLeader,
+    /// It is the last known leader, but has no lease or is in a switchover.
+    StoppedLeader,
+    Leader,
+}
+
+/// The archive's own verdict.
+#[derive(Clone, Debug, Default)]
+pub struct ArchiveReport {
+    /// `None` if there is no archive.
+    pub summary: Option<ArchiveSummary>,
+    /// What is wrong with it.
+    pub problems: Vec<Problem>,
+}
+
+pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, archive: ArchiveReport) -> SiteReport {
+    let assessment = assess(state, group, seen);
+    let labels = ClusterLabels::new(state, &group.peer);
+    let mut list = ProblemList::new(&labels.here);
+    add_storage(&mut list, state, group);
+    list.found.extend(assessment.problems.iter().cloned());
+    if let Some(readiness) = &assessment.readiness {
+        add_readiness(&mut list, group, readiness);
+    }
+    add_unfinished_removal(&mut list, state);
+    add_notes(&mut list, state, group, seen);
+    add_archive(&mut list, archive.problems, if group.is_followed() { &labels.peer } else { &labels.here });
+    let reported = assessment.election.as_ref().filter(|status| status.report.voters.contains_key(&status.record.terms.witness.uuid));
+    let is_in_sync = if group.is_followed() {
+        let follows_in_sync = state.members_out_of_sync(group).is_empty() && assessment.data_loss.extent <= LossExtent::Bounded;
+        (follows_in_sync || assessment.failover.is_in_sync) && !data_loss::leaves_out_indices(state, group, seen)
+    } else {
+        data_loss::is_vouched_for(state, group)
+    };
+    SiteReport {
+        role: match assessment.leadership {
+            Leadership::Leading => SiteRole::Leader,
+            Leadership::Following => SiteRole::Standby,
+            Leadership::Deposed => SiteRole::FormerLeader,
+            Leadership::TakingOver | Leadership::HandingOver | Leadership::NoQuorum => SiteRole::StoppedLeader,
+        },
+        promotions: group.promotions,
+        is_synchronous: group.options.synchronous,
+        patterns: (group.rule.pattern.clone(), group.rule.excludes.clone()),
+        takes_writes: assessment.takes_writes(),
+        is_full: false,
+        indices: state.members_of(group).len(),
+        is_in_sync,
+        is_ready: assessment.readiness.as_ref().is_some_and(Findings::is_ready),
+        reaches_witness: reported.map(|status| election::witness_failure(&status.record, &status.report).is_none()),
+        failover: (assessment.failover.would_happen, assessment.failover.reason),
+        data_loss: assessment.data_loss,
+        archive: archive.summary,
+        problems: list.found,
+        events: events::leader_changes(state, group),
+    }
+}
+
+pub(crate) fn add_unfinished_removal(list: &mut ProblemList<'_>, state: &ClusterState) {
+    let Some(removal) = &state.pair_removal else { return };
+    let here = list.cluster;
+    let message = format!("{here} has begun to remove its pair with {}, and has not finished", removal.peer.name);
+    list.add(Warning, "removal_unfinished", &message, "Finish the removal, or run `tandem protect` to keep the pair.");
+    list.command(here, "dr remove", Some("The leader will have no standby."));
+}
+
+impl SiteReport {
+    /// Adds the number of writes that this cluster has set aside, and that nobody has replayed or discarded.
+    pub fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
+        if pending == 0 {
+            return;
+        }
+        let here = ClusterLabels::new(state, &group.peer).here;
+        let mut list = ProblemList::new(&here);
+        let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(pending, "lost write"));
+        list.add(Note, "lost_writes", &message, "Look at them, then replay them into the leader or discard them.");
+        list.command(&here, "dr lost-writes", None);
+        self.problems.extend(list.found);
+    }
+}
+
+fn add_archive(list: &mut ProblemList<'_>, problems: Vec<Problem>, writer: &str) {
+    for mut problem in problems {
+        // The standby has the data whatever becomes of the archive.
+        problem.severity = problem.severity.min(Warning);
+        list.cluster.clone_into(&mut problem.cluster);
+        problem.remedy.commands.iter_mut().for_each(|command| command.cluster = Some(writer.to_owned()));
+        list.found.push(problem);
+    }
+}
+
+fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) {
+    let here = list.cluster;
+    if let Some(level) = state.disks.values().map(|disk| disk.level).max().filter(|level| *level >= DiskLevel::High) {
+        let (severity, mark) = if level == DiskLevel::Flood { (Critical, "flood-stage") } else { (Warning, "high") };
+        let advice = crate::disks::advice_on_full_disk(group, here);
+        list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
+        if state.deleted_indices().next().is_some() {
+            let cost = format!("The deleted indices that {here} still keeps can no longer be restored.");
+            list.command(here, "dr undelete purge '*'", Some(&cost));
+        }
+    }
+    let members = state.members_of(group).into_iter();
+    let unavailable: Vec<String> =
+        members.filter(|index| fitness::has_lost_primary(state, index)).map(|index| index.name.clone()).collect();
+    if !group.is_followed() && !unavailable.is_empty() {
+        let message = format!("indices of {here} have a primary shard that is not active: {}", named(&unavailable, unavailable.len()));
+        let advice = if state.seat(&group.name).is_some_and(|seat| !seat.is_holder() && seat.record().terms.rejoin) {
+            format!(
+                "Bring back the missing nodes, or wait: {here} then copies these indices anew from {}. Do not allocate an empty primary.",
+                group.peer.name
+            )
+        } else {
+            format!(
+                "Bring back the missing nodes. The doctor at {here} explains each shard. A switchover to an in-sync standby repairs them too."
+            )
+        };
+        list.add(Critical, "leader_unavailable", &message, &advice);
+    }
+}
+
+/// Adds the findings that are about what the application needs besides its documents. The others are among the problems of the group.
+fn add_readiness(list: &mut ProblemList<'_>, group: &Group, readiness: &Findings) {
+    let here = list.cluster;
+    let edit = format!("tandem replication group edit {}", quoted(&group.name));
+    // The patterns of a group cannot change while it has automatic failover.
+    let not_covered_advice = format!(
+        "Unhide these indices, or copy them to names without a leading dot. To leave them unprotected instead, run at {here} \
+         `{edit} --failover off` and `{edit} --exclude NAMES`, and then `tandem protect` again. NAMES replaces earlier exclusions."
+    );
+    for finding in &readiness.problems {
+        let (severity, kind, advice) = match finding.kind {
+            "definitions" | "trial" if finding.lacks_evidence => {
+                (Unknown, "preflight_missing", "Ask again. The checks repeat by themselves.")
+            }
+            "not_covered" => (Critical, "not_covered", not_covered_advice.as_str()),
+            "definitions" => (
+                Warning,
+                "metadata_differs",
+                "Cluster metadata arrive by themselves while the group runs. Add the nodes that filters ask for.",
+            ),
+            "trial" => (
+                Warning,
+                "preflight_failed",
+                "Give the nodes of the standby what those of the leader have. The checks repeat by themselves.",
+            ),
+            "connection" => (Warning, "setup_incomplete", "Check the firewall. `tandem protect` mends changed addresses and CAs."),
+            "rejoin" | "forwarding" => (Warning, "setup_incomplete", "Run `tandem protect` again, which adds what is missing."),
+            _ => continue,
+        };
+        list.add(severity, kind, &format!("{here} is not ready: {}", finding.reason), advice);
+    }
+}
+
+fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, seen: &Observations<'_>) {
+    let here = list.cluster;
+    if !DELETE_WITH_LEADER.get(state) {
+        let message = format!("as the standby, {here} keeps every index that its leader deletes, until its disks are full");
+        let words = format!(r#"req PUT /_cluster/settings --body '{{"persistent": {{"{DELETE_WITH_LEADER}": true}}}}'"#);
+        let advice = "Run `tandem protect` again, or set this in both clusters. A deleted index can then be restored for a day.";
+        list.add(Note, "deletions_not_replicated", &message, advice).command(here, &words, None);
+    }
+    let retired: Vec<String> = state.retired_indices().map(|(_, retired)| retired.index.clone()).collect();
+    if !retired.is_empty() {
+        let message = format!("retired indices take up disk space in {here}: {}", named(&retired, retired.len()));
+        let cost = format!("Deletes every retired index of {here} for good. The other cluster may have no copy of them.");
+        list.add(Note, "retired_index", &message, "Restore what you need of them, and purge the rest.");
+        list.command(here, "dr undelete purge '*' --retired", Some(&cost));
+    }
+    let Ok(survey) = seen.group_survey(group) else { return };
+    let stranded = coverage::in_standby(state, group, &survey.indices, seen.is_shown);
+    if !stranded.is_empty() {
+        let message = format!("indices exist only in the standby {here}: {}", named(&stranded, stranded.len()));
+        list.add(Note, "only_in_standby", &message, "Nothing replicates them. Copy what you need to the leader, and delete them.");
+    }
+    let excluded =
+        survey.indices.iter().filter(|index| !index.name.starts_with(HELD_PREFIX) && group.rule.follower_of(&index.name).is_none());
+    let excluded: Vec<String> = excluded.map(|index| index.name.clone()).collect();
+    if !excluded.is_empty() {
+        let message = format!(
+            "the group excludes indices of {}, and this status is not about them: {}",
+            group.peer.name,
+            named(&excluded, excluded.len())
+        );
+        list.add(Note, "excluded_index", &message, "If they should be protected, change the pattern or the exclusions of the group.");
+    }
+}
