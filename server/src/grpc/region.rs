@@ -1,4 +1,4 @@
-//! The `Region` service: moments, votes and forwarded writes, for the other clusters of a replication group.
+//! The `Region` service: consistent points, votes and forwarded writes, for the other clusters of a replication group.
 
 use super::{answer, context_of};
 use tandem_action::write::forward;
@@ -23,7 +23,7 @@ type RpcResult<T> = Result<Response<T>, Status>;
 impl Region for RegionHandlers {
     async fn take_moment(&self, request: Request<wire::TakeMomentRequest>) -> RpcResult<wire::TakeMomentResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(self.services.cluster.as_gateway(group::answer_take_moment(&self.services, &context, request.into_inner())).await)
+        answer(self.services.cluster.as_gateway(group::answer_take_point(&self.services, &context, request.into_inner())).await)
     }
 
     async fn watch_group(&self, request: Request<wire::WatchGroupRequest>) -> RpcResult<wire::WatchGroupResponse> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_state::groups::Moment;
+use tandem_state::groups::ConsistentPoint;
 pub use tandem_state::view::SynchronousState;
 
 /// A synchronous follower index, as its own cluster sees it.
@@ -21,10 +21,10 @@ pub struct DelayStatus {
     /// The delay; `None` for an index whose group was promoted without it.
     pub apply_delay: Option<Duration>,
     /// The last moment that was applied.
-    pub released: Option<Arc<Moment>>,
-    /// The oldest moment that can be opened.
-    pub earliest: Option<Arc<Moment>>,
-    /// The indices that a delta resync has taken past the oldest moment.
+    pub released: Option<Arc<ConsistentPoint>>,
+    /// The oldest consistent point that can be opened.
+    pub earliest: Option<Arc<ConsistentPoint>>,
+    /// The indices that a delta resync has taken past the oldest consistent point.
     pub resynced: Vec<String>,
     /// The operations that are stored and not applied.
     pub held_operations: u64,

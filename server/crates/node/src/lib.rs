@@ -43,14 +43,8 @@ const SOURCES: &[&dyn Source] = &[&tandem_bridge::RestSource { check_policy: lif
 
 /// Returns the handlers of the gRPC method `AskReplication`.
 pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
-    [
-        tandem_following::requests::ALL,
-        tandem_failover::wiring::requests::ALL,
-        tandem_bridge::requests::ALL,
-        tandem_archive::REQUESTS,
-        tandem_alter::REQUESTS,
-    ]
-    .concat()
+    [tandem_following::requests::ALL, wiring::requests::ALL, tandem_bridge::requests::ALL, tandem_archive::REQUESTS, tandem_alter::REQUESTS]
+        .concat()
 }
 
 /// The published addresses of a node's listeners.

@@ -151,10 +151,10 @@ pub fn promotion_warning(state: &ClusterState, index: &str, incarnation: u64, el
     }
     let entry = state.replications.get(index)?;
     let group = state.group_of_follower(index).filter(|group| group.options.synchronous);
-    let seat = group.and_then(|group| state.seat(&group.name)).filter(|seat| seat.record().is_automatic());
+    let candidacy = group.and_then(|group| state.candidacy(&group.name)).filter(|candidacy| candidacy.record().is_automatic());
     match state.cached_sync_in(index, incarnation).map(|cached| cached.state) {
         None if group.is_none() => None,
-        _ if seat.is_some_and(|seat| !seat.record().heirs.contains(seat.me)) => {
+        _ if candidacy.is_some_and(|candidacy| !candidacy.record().in_sync.contains(candidacy.me)) => {
             Some("this cluster may lack acknowledged writes: the voters do not count it as in sync")
         }
         Some(SyncState::Stale(StaleCause::Restarted)) => {
@@ -165,7 +165,7 @@ pub fn promotion_warning(state: &ClusterState, index: &str, incarnation: u64, el
         }
         Some(SyncState::InSync) => None,
         // Voters know better, also before a new index has its sync state.
-        _ if seat.is_some() || entry.is_marked_deleted() => None,
+        _ if candidacy.is_some() || entry.is_marked_deleted() => None,
         None | Some(SyncState::CatchingUp | SyncState::FellBack | SyncState::Abandoned | SyncState::Stale(StaleCause::Interrupted)) => {
             Some("this cluster may lack acknowledged writes: the leader has not counted this index as in sync")
         }

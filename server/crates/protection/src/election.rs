@@ -10,7 +10,7 @@ use tandem_cluster::lead::{Clones, Fault, Objection, Standing};
 use tandem_common::units::iso_time;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
-use tandem_state::lead::{Record, Seat, Vote};
+use tandem_state::lead::{Candidacy, Record, Vote};
 
 /// What a person does about clones.
 pub const CLONE_ADVICE: &str = "stop the copy, and send POST /_plugins/_replication/_votes/_keep to the cluster that stays";
@@ -55,7 +55,7 @@ pub struct LeadStatus {
     /// The newest record that this cluster knows.
     pub record: Arc<Record>,
     /// The in-sync clusters that a quorum is known to have stored, by UUID; without this one if it could not take over.
-    pub heirs: Vec<String>,
+    pub in_sync: Vec<String>,
     /// Why this cluster may lack acknowledged writes because of a copy, whatever its cached sync state says.
     pub doubt: Option<&'static str>,
     /// On the follower: whether it could be elected if the leader were lost, and why. `None` if that is not known.
@@ -87,49 +87,49 @@ pub struct Takeover {
 
 /// Returns the status of a group that has failover.
 pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease, mut report: Report, now_millis: i64) -> Option<LeadStatus> {
-    let seat = state.seat(&group.name)?;
-    let record = seat.record();
+    let candidacy = state.candidacy(&group.name)?;
+    let record = candidacy.record();
     // The report may be older than the record.
-    if report.standing == Some(Standing::Heir) && !record.heirs.contains(seat.me) {
-        report.standing = Some(Standing::NoHeir);
+    if report.standing == Some(Standing::InSync) && !record.in_sync.contains(candidacy.me) {
+        report.standing = Some(Standing::OutOfSync);
     }
     // The leader removes the standby from the in-sync set as soon as it hears of such an index. This cluster knows of it first.
-    if matches!(report.standing, Some(Standing::Heir | Standing::WithinMaxLoss))
+    if matches!(report.standing, Some(Standing::InSync | Standing::WithinMaxLoss))
         && let Some((index, why)) = state.unfollowed_indices(group).pop_first()
     {
         report.standing = Some(Standing::Unfit);
         report.unfit = Some(format!("index [{index}] {why}"));
     }
-    let mut leadership = Leadership::by_lease(seat, group, lease);
+    let mut leadership = Leadership::by_lease(candidacy, group, lease);
     let is_barred = report.is_stranger || report.objections.values().any(|objection| *objection == Objection::Barred);
     if is_barred && matches!(leadership, Leadership::HandingOver | Leadership::TakingOver) {
         leadership = Leadership::NoQuorum;
     }
-    let doubt = copy_warning(seat, &report);
+    let doubt = copy_warning(candidacy, &report);
     let mut eligibility = eligibility(record, &report);
     let is_eligible = eligibility.as_ref().map(|(is_eligible, _)| *is_eligible);
-    let is_refused = doubt.is_some() || (!seat.is_holder() && is_eligible == Some(false));
+    let is_refused = doubt.is_some() || (!candidacy.is_holder() && is_eligible == Some(false));
     if is_eligible == Some(true)
         && let Some(until) = state.maintenance_until(&group.name, now_millis)
     {
         eligibility = Some((false, format!("automatic failover is suspended for maintenance until {}", iso_time(until))));
     }
-    let stored = &seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs;
+    let stored = &candidacy.lead.settled.as_ref().unwrap_or(&candidacy.vote.record).in_sync;
     let is_stray = |index: &&String| state.lead_over(index).is_some_and(|over| over.lead.id == record.id);
     Some(LeadStatus {
         state: leadership.as_str(),
-        record: Arc::clone(&seat.vote.record),
-        heirs: stored.iter().filter(|cluster| !is_refused || cluster.as_str() != seat.me).cloned().collect(),
+        record: Arc::clone(&candidacy.vote.record),
+        in_sync: stored.iter().filter(|cluster| !is_refused || cluster.as_str() != candidacy.me).cloned().collect(),
         doubt,
         eligibility,
         lease_left: lease.leader_lease.unwrap_or_default(),
-        is_forced: seat.lead.is_forced,
+        is_forced: candidacy.lead.is_forced,
         not_following: if leadership == Leadership::Following {
             state.indices.keys().filter(is_stray).cloned().collect()
         } else {
             Vec::new()
         },
-        is_in_sync: record.is_automatic() && !is_refused && report.standing == Some(Standing::Heir),
+        is_in_sync: record.is_automatic() && !is_refused && report.standing == Some(Standing::InSync),
         report,
     })
 }
@@ -153,13 +153,13 @@ fn eligibility(record: &Record, report: &Report) -> Option<(bool, String)> {
     let standing = report.standing?;
     let reason = match standing {
         Standing::Holder => return None,
-        Standing::Heir => "it has every acknowledged write",
+        Standing::InSync => "it has every acknowledged write",
         Standing::WithinMaxLoss => "its lag is within the allowed data loss (max_loss)",
         Standing::ByHand => "it is being promoted",
-        Standing::NoHeir => "it may lack acknowledged writes",
+        Standing::OutOfSync => "it may lack acknowledged writes",
         Standing::Unfit => report.unfit.as_deref().unwrap_or("its indices are not ready"),
     };
-    let behind = (report.is_copy && standing == Standing::NoHeir).then_some(Objection::Behind);
+    let behind = (report.is_copy && standing == Standing::OutOfSync).then_some(Objection::Behind);
     if let Some(objection) = report.objections.values().copied().chain(behind).max() {
         return Some((false, describe_objection(objection)));
     }
@@ -211,24 +211,24 @@ pub fn accepted_in_sync(vote: &Vote) -> Vec<&str> {
         let Some(known) = vote.acquaintance.contenders.get(cluster) else { return false };
         known.clone.is_some() || record.incarnations.get(cluster).is_some_and(|named| !known.inherits(named.mark))
     };
-    record.heirs.iter().map(String::as_str).filter(|cluster| *cluster == record.holder || !is_refused(cluster)).collect()
+    record.in_sync.iter().map(String::as_str).filter(|cluster| *cluster == record.holder || !is_refused(cluster)).collect()
 }
 
 /// Whether this cluster follows, and another with its identity may have confirmed writes that it lacks.
-fn is_suspect(seat: Seat<'_>, report: &Report) -> bool {
-    let is_unproven = seat.record().incarnations.get(seat.me).is_some_and(|named| named.is_unproven);
+fn is_suspect(candidacy: Candidacy<'_>, report: &Report) -> bool {
+    let is_unproven = candidacy.record().incarnations.get(candidacy.me).is_some_and(|named| named.is_unproven);
     let is_refused = report.objections.values().any(|objection| *objection >= Objection::Behind);
-    !seat.is_holder() && (report.is_copy || is_unproven || is_refused)
+    !candidacy.is_holder() && (report.is_copy || is_unproven || is_refused)
 }
 
 /// Returns why what this follower remembers of its last contact with the leader does not show that it has every acknowledged write.
-fn copy_warning(seat: Seat<'_>, report: &Report) -> Option<&'static str> {
-    let record = seat.record();
-    let is_unheard = report.replied.iter().all(|voter| voter == seat.me) || !report.voters.contains_key(&record.terms.witness.uuid);
+fn copy_warning(candidacy: Candidacy<'_>, report: &Report) -> Option<&'static str> {
+    let record = candidacy.record();
+    let is_unheard = report.replied.iter().all(|voter| voter == candidacy.me) || !report.voters.contains_key(&record.terms.witness.uuid);
     let is_unchecked = !report.objections.is_empty() || is_unheard;
-    if is_suspect(seat, report) || report.is_stranger {
+    if is_suspect(candidacy, report) || report.is_stranger {
         Some("this cluster may lack acknowledged writes: it was started from a copy of its data, or has had a clone")
-    } else if is_unchecked && !seat.is_holder() && record.is_automatic() && record.incarnations.contains_key(seat.me) {
+    } else if is_unchecked && !candidacy.is_holder() && record.is_automatic() && record.incarnations.contains_key(candidacy.me) {
         Some("this cluster may lack acknowledged writes: the voters cannot tell yet whether it runs on an old copy of its data")
     } else {
         None

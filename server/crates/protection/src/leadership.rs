@@ -3,7 +3,7 @@
 use crate::observations::NodeLease;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
-use tandem_state::lead::{Blocked, Seat};
+use tandem_state::lead::{Blocked, Candidacy};
 
 /// The role of a node's cluster in a group, at this instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,14 +33,14 @@ impl Leadership {
     }
 
     /// Returns the role that the leader lease alone gives, whether or not writes depend on it.
-    pub(crate) fn by_lease(seat: Seat<'_>, group: &Group, lease: NodeLease) -> Self {
+    pub(crate) fn by_lease(candidacy: Candidacy<'_>, group: &Group, lease: NodeLease) -> Self {
         match lease.leader_lease {
             Ok(_) => Self::Leading,
             Err(Blocked::LedElsewhere) if group.is_followed() => Self::Following,
             Err(Blocked::LedElsewhere) => Self::Deposed,
             Err(Blocked::Yielding) => Self::HandingOver,
-            Err(Blocked::Opening) if seat.open_epoch().is_err() => Self::TakingOver,
-            Err(Blocked::Opening | Blocked::Expired | Blocked::Heirs) => Self::NoQuorum,
+            Err(Blocked::Opening) if candidacy.open_epoch().is_err() => Self::TakingOver,
+            Err(Blocked::Opening | Blocked::Expired | Blocked::StandbyInSync) => Self::NoQuorum,
         }
     }
 }
@@ -57,10 +57,10 @@ pub fn refusal(state: &ClusterState, group: &Group, lease: NodeLease) -> Option<
         Some((Leadership::NoQuorum, reason))
     } else if let Some((_, reason)) = group.replacement_refusal() {
         Some((if group.is_replaced() { Leadership::Deposed } else { Leadership::TakingOver }, reason))
-    } else if let Some(seat) = state.seat(name).filter(|seat| state.enforces_lead(*seat))
+    } else if let Some(candidacy) = state.candidacy(name).filter(|candidacy| state.enforces_lead(*candidacy))
         && let Err(blocked) = lease.leader_lease
     {
-        Some((Leadership::by_lease(seat, group, lease), seat.explain(blocked)))
+        Some((Leadership::by_lease(candidacy, group, lease), candidacy.explain(blocked)))
     } else if group.is_followed() {
         Some((Leadership::Following, format!("replication group [{name}] is led by cluster [{peer}]")))
     } else if state.operations.running().any(|operation| operation.is_fence() && operation.scope.group() == Some(name)) {

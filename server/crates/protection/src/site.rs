@@ -163,7 +163,7 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
         members.filter(|index| fitness::has_lost_primary(state, index)).map(|index| index.name.clone()).collect();
     if !group.is_followed() && !unavailable.is_empty() {
         let message = format!("indices of {here} have a primary shard that is not active: {}", named(&unavailable, unavailable.len()));
-        let advice = if state.seat(&group.name).is_some_and(|seat| !seat.is_holder() && seat.record().terms.rejoin) {
+        let advice = if state.candidacy(&group.name).is_some_and(|candidacy| !candidacy.is_holder() && candidacy.record().terms.rejoin) {
             format!(
                 "Bring back the missing nodes, or wait: {here} then copies these indices anew from {}. Do not allocate an empty primary.",
                 group.peer.name

@@ -16,7 +16,7 @@ use tandem_mapping::{LeafField, Mapping};
 pub struct Delays {
     /// The delayed follower indices, by their own UUID. A journal outlives its group if the group is promoted without the index.
     pub journals: BTreeMap<IndexUuid, Arc<Journal>>,
-    /// The indices that were promoted to an earlier moment, with an entry for each shard. A copy that was offline reads here where to
+    /// The indices that were promoted to an earlier consistent point, with an entry for each shard. A copy that was offline reads here where to
     /// truncate, so the entry is kept as long as the index exists.
     pub cuts: BTreeMap<IndexUuid, Vec<Option<Cut>>>,
 }
@@ -30,8 +30,9 @@ pub struct Journal {
     pub is_levelled: bool,
     /// Versions of the leader's metadata, oldest first. The first is in effect. The last covers every operation in the translogs.
     pub metadata: Vec<Arc<IndexMetadata>>,
-    /// The first moment that applies to the index. Moments from before a delta resync have sequence numbers of another history.
-    pub first_moment: u64,
+    /// The first consistent point that applies to the index. Consistent points from before a delta resync have sequence numbers of another history.
+    #[serde(rename = "first_moment")]
+    pub first_point: u64,
     /// The last fork of its leader that each shard was told to follow by operations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub forks: Vec<LeaderFork>,
@@ -83,7 +84,7 @@ impl Journal {
         // Settings version 0 means that the overrides are not applied yet, so a journal entry must not use it.
         let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.without_overrides().into_owned() };
         let (ceilings, metadata) = (vec![SeqNo::NONE; index.shards.len()], vec![Arc::new(own)]);
-        Journal { ceilings, is_levelled: false, metadata, first_moment: 0, forks: Vec::new(), is_superseded: false }
+        Journal { ceilings, is_levelled: false, metadata, first_point: 0, forks: Vec::new(), is_superseded: false }
     }
 
     /// Whether `index`, the follower of this journal, has applied a mapping that `leader` gave up at a fork.
@@ -108,7 +109,7 @@ impl Journal {
         }
     }
 
-    /// Returns the position of the leader's metadata as of a moment. Falls back to the next later version, or else to the last.
+    /// Returns the position of the leader's metadata as of a consistent point. Falls back to the next later version, or else to the last.
     pub(crate) fn position_at(&self, position: &IndexPosition) -> usize {
         let wanted = [position.mapping_version, position.versions.settings, position.versions.aliases];
         self.metadata.partition_point(|known| !is_at_least(known, wanted)).min(self.metadata.len().saturating_sub(1))
@@ -161,10 +162,10 @@ pub fn held_name(leader: &IndexUuid) -> String {
     format!("{HELD_PREFIX}{}", leader.as_str().to_lowercase())
 }
 
-/// A leader index that was deleted between two moments of a group.
+/// A leader index that was deleted between two consistent points of a group.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaderDeletion<'a> {
-    /// The position of the earlier moment among those that are kept.
+    /// The position of the earlier consistent point among those that are kept.
     pub position: usize,
     /// The leader index.
     pub uuid: &'a IndexUuid,
@@ -173,13 +174,13 @@ pub struct LeaderDeletion<'a> {
 }
 
 impl ClusterState {
-    /// Returns the deletions that the moments of a group show, oldest first. An alter deletes nothing that an operator would want back:
+    /// Returns the deletions that the consistent points of a group show, oldest first. An alter deletes nothing that an operator would want back:
     /// neither the index that its switch replaces, nor the staged index of a run that was cancelled.
     pub fn leader_deletions<'a>(&self, group: &'a Group) -> Vec<LeaderDeletion<'a>> {
         let staged_members = self.followers_of(group).into_iter().filter(|(name, _)| is_staged(name));
         let successors: BTreeSet<&IndexUuid> = staged_members.map(|(_, entry)| &entry.leader_uuid).collect();
         let mut deletions = Vec::new();
-        for (position, pair) in group.moments.kept.windows(2).enumerate() {
+        for (position, pair) in group.points.kept.windows(2).enumerate() {
             let next = &pair[1].indices;
             for (uuid, index) in pair[0].indices.iter().filter(|(uuid, _)| !next.contains_key(*uuid)) {
                 let is_replaced = successors.iter().any(|successor| next.get(*successor).is_some_and(|new| new.name == index.name));
@@ -208,7 +209,7 @@ impl ClusterState {
         Some(released.copied().unwrap_or(SeqNo::NONE))
     }
 
-    /// Returns where a shard was truncated, if its current history began with a promotion to an earlier moment.
+    /// Returns where a shard was truncated, if its current history began with a promotion to an earlier consistent point.
     pub fn cut(&self, index: &IndexMetadata, shard: u32) -> Option<&Cut> {
         let cut = self.delays.cuts.get(&index.uuid)?.get(shard as usize)?.as_ref()?;
         let follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));

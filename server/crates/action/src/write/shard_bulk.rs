@@ -623,7 +623,7 @@ impl Writer<'_> {
         if let Some(followers) = &followers {
             followers.confirmed(self.rests_on).await?;
         }
-        self.services.cluster.wait_for_heirs(self.context, &self.index.name).await;
+        self.services.cluster.wait_for_in_sync(self.context, &self.index.name).await;
         if followers.is_some() {
             self.may_acknowledge()?;
         }

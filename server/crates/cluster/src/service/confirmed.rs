@@ -130,7 +130,7 @@ impl ClusterService {
                     return Err(wait.unconfirmed(&self.state()));
                 }
                 self.submit(context, Command::Group(Box::new(GroupCommand::MetadataAlone(group.name.clone())))).await?;
-                wait.until(None, &|now| is_confirmed(now) || !may_be_heir(now, group)).await?;
+                wait.until(None, &|now| is_confirmed(now) || !may_be_in_sync(now, group)).await?;
                 wait.warn();
                 continue;
             }
@@ -186,8 +186,8 @@ fn was_promoted(states: &[&ClusterState], group: &Group, index: &IndexMetadata) 
     group.covers(index) && pairs.any(|(here, there)| here.uuid == index.uuid && member.is_none_or(|uuid| uuid == there.uuid.as_str()))
 }
 
-fn may_be_heir(state: &ClusterState, group: &Group) -> bool {
-    state.seat(&group.name).is_some_and(|seat| state.enforces_lead(seat) && seat.other_may_be_heir())
+fn may_be_in_sync(state: &ClusterState, group: &Group) -> bool {
+    state.candidacy(&group.name).is_some_and(|candidacy| state.enforces_lead(candidacy) && candidacy.other_may_be_in_sync())
 }
 
 /// The wait of one change for the follower of one group.
@@ -212,14 +212,16 @@ impl Wait<'_> {
         }
         let was_unwritten = |name: &&str| before.indices.get(*name).is_some_and(|index| before.is_unwritten(group, index));
         if before.is_group_complete(&group.name, peer) && !self.names.iter().any(was_unwritten) {
-            let is_heir = |now: &ClusterState| now.seat(&group.name).is_none_or(|seat| seat.is_settled() && seat.other_may_be_heir());
-            self.until(Some(COPY_WAIT.min(self.context.remaining() / 2)), &|now| has_copies(now) && is_heir(now)).await?;
+            let is_in_sync = |now: &ClusterState| {
+                now.candidacy(&group.name).is_none_or(|candidacy| candidacy.is_settled() && candidacy.other_may_be_in_sync())
+            };
+            self.until(Some(COPY_WAIT.min(self.context.remaining() / 2)), &|now| has_copies(now) && is_in_sync(now)).await?;
         }
         let needs_no_copies = |now: &ClusterState| {
             let mut indices = self.names.iter().filter_map(|name| now.indices.get(*name));
             indices.all(|index| now.is_follower_complete(index, peer) || now.is_unwritten(group, index))
         };
-        self.until(None, &|now| needs_no_copies(now) || !may_be_heir(now, group)).await?;
+        self.until(None, &|now| needs_no_copies(now) || !may_be_in_sync(now, group)).await?;
         if !has_copies(&self.cluster.state()) {
             self.warn();
         }

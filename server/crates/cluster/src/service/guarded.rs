@@ -19,7 +19,9 @@ pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
     names.retain(|name| {
         (!is_tidying && state.check_validated(name).is_err())
             || state.check_not_replaced(name).is_err_and(|(blocked, _)| !is_tidying || blocked.is_brief())
-            || state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open)
+            || state
+                .lead_over(name)
+                .is_some_and(|candidacy| !is_tidying || candidacy.is_holder() || candidacy.record().phase != Phase::Open)
     });
     names
 }

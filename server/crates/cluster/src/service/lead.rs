@@ -12,7 +12,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, Result, planted};
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
-use tandem_state::lead::{Blocked, LEASE_MAX, Seat};
+use tandem_state::lead::{Blocked, Candidacy, LEASE_MAX};
 use tokio::sync::watch;
 
 /// Leases on leads, by the id of the record.
@@ -36,7 +36,7 @@ impl ClusterService {
 
     /// Waits briefly while [`Self::check_lead`] would fail for a transient reason, such as a change of the heirs. The caller must run the
     /// check afterwards, together with its other conditions.
-    pub fn wait_for_heirs<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = ()> + Send + 'a {
+    pub fn wait_for_in_sync<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = ()> + Send + 'a {
         self.checked(context, index, Self::acknowledges).map(drop)
     }
 
@@ -75,9 +75,9 @@ impl ClusterService {
     ///
     /// # Errors
     /// The reason why this node does not hold the lead.
-    pub fn lead_left(&self, seat: Seat<'_>) -> std::result::Result<Duration, Blocked> {
-        let (held, now) = (self.held(seat), clock::lease_now());
-        may_serve(seat, held, now)?;
+    pub fn lead_left(&self, candidacy: Candidacy<'_>) -> std::result::Result<Duration, Blocked> {
+        let (held, now) = (self.held(candidacy), clock::lease_now());
+        may_serve(candidacy, held, now)?;
         Ok(held.map_or(Duration::ZERO, |held| held.until.saturating_duration_since(now)))
     }
 
@@ -86,29 +86,29 @@ impl ClusterService {
     /// # Errors
     /// A quorum of voters has not stored its removal by the context's deadline.
     #[tandem_common::boxed]
-    pub async fn wait_until_no_heir(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
-        let is_heir = |seat: Seat<'_>| seat.other() == follower && seat.other_may_be_heir();
-        let done = self.wait_for(context, |state| (!state.lead_over(index).is_some_and(is_heir)).then_some(())).await;
+    pub async fn wait_until_not_in_sync(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
+        let is_in_sync = |candidacy: Candidacy<'_>| candidacy.other() == follower && candidacy.other_may_be_in_sync();
+        let done = self.wait_for(context, |state| (!state.lead_over(index).is_some_and(is_in_sync)).then_some(())).await;
         done.ok_or_else(|| Error::Timeout {
             reason: format!("the voters of the group of [{index}] have not stored its in-sync standbys in time"),
         })
     }
 
-    fn serves(&self, _state: &ClusterState, seat: Seat<'_>, _index: &str) -> Checked {
-        may_serve(seat, self.held(seat), clock::lease_now())
+    fn serves(&self, _state: &ClusterState, candidacy: Candidacy<'_>, _index: &str) -> Checked {
+        may_serve(candidacy, self.held(candidacy), clock::lease_now())
     }
 
-    fn acknowledges(&self, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
-        let is_complete = state.indices.get(index).is_none_or(|index| state.is_follower_complete(index, seat.other()));
-        or_handed_over(may_acknowledge(seat, self.held(seat), clock::lease_now(), is_complete), state, seat, index)
+    fn acknowledges(&self, state: &ClusterState, candidacy: Candidacy<'_>, index: &str) -> Checked {
+        let is_complete = state.indices.get(index).is_none_or(|index| state.is_follower_complete(index, candidacy.other()));
+        or_handed_over(may_acknowledge(candidacy, self.held(candidacy), clock::lease_now(), is_complete), state, candidacy, index)
     }
 
-    fn finishes(&self, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
-        or_handed_over(self.serves(state, seat, index), state, seat, index)
+    fn finishes(&self, state: &ClusterState, candidacy: Candidacy<'_>, index: &str) -> Checked {
+        or_handed_over(self.serves(state, candidacy, index), state, candidacy, index)
     }
 
-    fn held(&self, seat: Seat<'_>) -> Option<Held> {
-        self.leads.held.borrow().get(&seat.lead.id).copied()
+    fn held(&self, candidacy: Candidacy<'_>) -> Option<Held> {
+        self.leads.held.borrow().get(&candidacy.lead.id).copied()
     }
 
     fn check(&self, index: &str, check: Check) -> std::result::Result<Option<u64>, (Blocked, Error)> {
@@ -119,9 +119,9 @@ impl ClusterService {
             return Ok(None);
         }
         // The index may have become a follower while the request waited.
-        let followed = || state.seat(&state.group_of_follower(index)?.name).filter(|seat| state.enforces_lead(*seat));
-        let Some(seat) = state.lead_over(index).or_else(followed) else { return Ok(None) };
-        check(self, &state, seat, index).map(Some).map_err(|blocked| (blocked, seat.block(index, blocked)))
+        let followed = || state.candidacy(&state.group_of_follower(index)?.name).filter(|candidacy| state.enforces_lead(*candidacy));
+        let Some(candidacy) = state.lead_over(index).or_else(followed) else { return Ok(None) };
+        check(self, &state, candidacy, index).map(Some).map_err(|blocked| (blocked, candidacy.block(index, blocked)))
     }
 
     async fn checked(&self, context: &Context, index: &str, check: Check) -> Result<()> {
@@ -150,14 +150,14 @@ impl ClusterService {
 }
 
 type Checked = std::result::Result<u64, Blocked>;
-type Check = fn(&ClusterService, &ClusterState, Seat<'_>, &str) -> Checked;
+type Check = fn(&ClusterService, &ClusterState, Candidacy<'_>, &str) -> Checked;
 
 /// Lets a write that was admitted before a handover finish, if its answer waits for the successor's confirmation. Whichever cluster leads
 /// next then has the write, and an error would make its client repeat it.
-fn or_handed_over(checked: Checked, state: &ClusterState, seat: Seat<'_>, index: &str) -> Checked {
-    let waits_for_successor = || state.indices.get(index).is_some_and(|index| state.is_follower_complete(index, seat.other()));
+fn or_handed_over(checked: Checked, state: &ClusterState, candidacy: Candidacy<'_>, index: &str) -> Checked {
+    let waits_for_successor = || state.indices.get(index).is_some_and(|index| state.is_follower_complete(index, candidacy.other()));
     match checked {
-        Err(Blocked::Yielding) if waits_for_successor() => Ok(seat.record().epoch),
+        Err(Blocked::Yielding) if waits_for_successor() => Ok(candidacy.record().epoch),
         other => other,
     }
 }
@@ -193,15 +193,17 @@ impl ClusterService {
     pub(crate) fn leads_left(&self, state: &ClusterState) -> Vec<wire::LeadLease> {
         let mut granted = self.leads.granted.lock();
         granted.retain(|id, _| state.leads.votes.contains_key(id));
-        let left = |seat: Seat<'_>| {
-            let epoch = seat.open_epoch().ok()?;
-            let left = match seat.needs_no_grants() {
-                true => seat.record().terms.lease,
-                false => granted.get(&seat.lead.id).filter(|held| held.epoch == epoch)?.until.saturating_duration_since(clock::lease_now()),
+        let left = |candidacy: Candidacy<'_>| {
+            let epoch = candidacy.open_epoch().ok()?;
+            let left = match candidacy.needs_no_grants() {
+                true => candidacy.record().terms.lease,
+                false => {
+                    granted.get(&candidacy.lead.id).filter(|held| held.epoch == epoch)?.until.saturating_duration_since(clock::lease_now())
+                }
             };
-            Some(wire::LeadLease { id: seat.lead.id.clone(), epoch, left_micros: u64::try_from(left.as_micros()).ok()? })
+            Some(wire::LeadLease { id: candidacy.lead.id.clone(), epoch, left_micros: u64::try_from(left.as_micros()).ok()? })
         };
-        state.leads.groups.keys().filter_map(|group| left(state.seat(group)?)).collect()
+        state.leads.groups.keys().filter_map(|group| left(state.candidacy(group)?)).collect()
     }
 
     /// Records the leads that came with a node lease. `sent` is when the lease was requested.
@@ -223,13 +225,14 @@ impl ClusterService {
     pub(crate) async fn until_leads_are_due(&self, pause: Duration) {
         let mut states = self.watch();
         let state = Arc::clone(&states.borrow_and_update());
-        let seats = state.leads.groups.keys().filter_map(|group| state.seat(group)).filter(|seat| seat.open_epoch().is_ok());
-        let interval = |seat: Seat<'_>| {
-            let terms = &seat.record().terms;
+        let candidacies =
+            state.leads.groups.keys().filter_map(|group| state.candidacy(group)).filter(|candidacy| candidacy.open_epoch().is_ok());
+        let interval = |candidacy: Candidacy<'_>| {
+            let terms = &candidacy.record().terms;
             // The remaining time is shorter than usual while the voters are slow, or right after a cluster manager election.
-            (self.lead_left(seat).unwrap_or_default() / 4).clamp(terms.retry_pause(), terms.heartbeat())
+            (self.lead_left(candidacy).unwrap_or_default() / 4).clamp(terms.retry_pause(), terms.heartbeat())
         };
-        let pause = seats.map(interval).fold(pause, Duration::min);
+        let pause = candidacies.map(interval).fold(pause, Duration::min);
         let changed = async {
             if states.wait_for(|now| !Arc::ptr_eq(&now.leads, &state.leads)).await.is_err() {
                 std::future::pending::<()>().await;

@@ -20,7 +20,7 @@ use tandem_state::command::{Command, FenceRelease, UpdateClusterSettings};
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::{FollowRule, resolve};
 
-/// The shortest delay: moments are a second apart.
+/// The shortest delay: consistent points are a second apart.
 const DELAY_MIN: Duration = Duration::from_secs(1);
 /// The maximum delay. The follower retains its translog for the length of the delay.
 const DELAY_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);

@@ -29,7 +29,11 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
         claim = election::claim(services, context, name, &request).await?;
     }
     // The election may have brought a newer record. A switchover has taken every write before.
-    let is_listed = services.cluster.state().seat(name).is_some_and(|seat| seat.record().heirs.contains(seat.me) && !seat.lead.is_forced);
+    let is_listed = services
+        .cluster
+        .state()
+        .candidacy(name)
+        .is_some_and(|candidacy| candidacy.record().in_sync.contains(candidacy.me) && !candidacy.lead.is_forced);
     let has_all = request.takes_up_claim || (is_listed && status.as_ref().is_some_and(|status| status.is_in_sync));
     let late_writes = (!has_all).then(|| late_writes::of_group(&state, group));
     let mut promoted = drain_and_open(services, context, name, &request, late_writes).await?;

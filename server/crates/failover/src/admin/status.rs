@@ -1,4 +1,4 @@
-//! The status of a group, from its members, its moments and its lead.
+//! The status of a group, from its members, its consistent points and its lead.
 
 use crate::election::LeadStatus;
 use crate::group::progress::{age, progress};
@@ -68,10 +68,10 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
         .extend(group.follow_errors().iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
     progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
     let retired = tandem_following::retired::list(services, context, Some(name)).await;
-    let awaits_moment = group.moments.common.is_none() && leader_takes_part(services, &group);
+    let awaits_point = group.points.common.is_none() && leader_takes_part(services, &group);
     let task = if !progress.not_followed.is_empty() {
         Progress::Stuck
-    } else if awaits_moment || !group.replacements.is_empty() {
+    } else if awaits_point || !group.replacements.is_empty() {
         Progress::Starting
     } else {
         Progress::Steady
@@ -110,5 +110,5 @@ fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error
         );
         Some((name, Error::illegal_argument(reason)))
     };
-    group.moments.newest().into_iter().flat_map(|moment| moment.indices.values()).filter_map(blocked).collect()
+    group.points.newest().into_iter().flat_map(|point| point.indices.values()).filter_map(blocked).collect()
 }

@@ -1,4 +1,4 @@
-//! Describes the indices of a branch: the members of a group as a promotion at a moment would open them, under a prefix.
+//! Describes the indices of a branch: the members of a group as a promotion at a consistent point would open them, under a prefix.
 
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::admin::create_index;
@@ -10,7 +10,7 @@ use tandem_indices::ShardKey;
 use tandem_state::alter::is_staged;
 use tandem_state::command::CreateIndex;
 use tandem_state::command::rehearsals::Branch;
-use tandem_state::groups::{Group, IndexPosition, Moment};
+use tandem_state::groups::{ConsistentPoint, Group, IndexPosition};
 use tandem_state::rehearsals::{Contents, Rehearsal, prefixed};
 use tandem_state::standby::holds_saved_objects;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, index_names};
@@ -38,20 +38,26 @@ pub(super) fn sources<'a>(state: &'a ClusterState, group: &Group) -> Vec<(&'a In
     members.filter(|(index, entry)| obstacle(group, index, entry).is_none()).collect()
 }
 
-/// Returns the branch of a moment, without its op term. If `is_patient`, an index that is still to be copied is an error, and not left out.
-pub(super) fn plan(state: &ClusterState, rehearsal: &Rehearsal, pinned: &Pinned, moment: &Moment, is_patient: bool) -> Result<Branch> {
+/// Returns the branch of a consistent point, without its op term. If `is_patient`, an index that is still to be copied is an error, and not left out.
+pub(super) fn plan(
+    state: &ClusterState,
+    rehearsal: &Rehearsal,
+    pinned: &Pinned,
+    point: &ConsistentPoint,
+    is_patient: bool,
+) -> Result<Branch> {
     let group = state.followed_group(&rehearsal.group)?;
     let wait = |index: &str, why: &str| Error::ShardNotReady { reason: format!("[{index}] {why}") };
     if let Some(replacement) = group.replacements.values().next() {
         return Err(wait(&replacement.index, "replaces another index, and is being copied"));
     }
-    let (mut contents, mut indices) = (Contents { moment_millis: moment.at_millis, ..Contents::default() }, Vec::new());
+    let (mut contents, mut indices) = (Contents { point_millis: point.at_millis, ..Contents::default() }, Vec::new());
     let mut taken = BTreeSet::new();
     for (index, entry) in sources(state, group) {
-        let Some(position) = moment.indices.get(&entry.leader_uuid).filter(|at| at.checkpoints.len() == index.shards.len()) else {
+        let Some(position) = point.indices.get(&entry.leader_uuid).filter(|at| at.checkpoints.len() == index.shards.len()) else {
             continue;
         };
-        // A delay releases the aliases together with their moment.
+        // A delay releases the aliases together with their consistent point.
         if !group.may_hold_back() && entry.taken_over.aliases != position.versions.aliases {
             return Err(wait(&index.name, "has other aliases than at the moment"));
         }
@@ -68,7 +74,7 @@ pub(super) fn plan(state: &ClusterState, rehearsal: &Rehearsal, pinned: &Pinned,
         taken.insert(&entry.leader_uuid);
     }
     for (leader, position) in
-        moment.indices.iter().filter(|(leader, at)| !taken.contains(leader) && !holds_saved_objects(&at.name) && !is_staged(&at.name))
+        point.indices.iter().filter(|(leader, at)| !taken.contains(leader) && !holds_saved_objects(&at.name) && !is_staged(&at.name))
     {
         let name = group.rule.follower_of(&position.name).unwrap_or_else(|| position.name.clone());
         let why = why_missing(state, group, &name, leader);

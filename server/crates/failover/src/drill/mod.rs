@@ -4,8 +4,8 @@
 //! describes its indices, and `observe` fills the report. The cluster state keeps the branch apart from all real indices.
 
 mod branch;
-mod moment;
 mod observe;
+mod point;
 pub mod requests;
 mod schedule;
 mod steps;

@@ -17,7 +17,7 @@ tandem_action::requests! {
         pin(services, context, &rehearsal, &shards).await
     }
     /// Waits until the pinned primaries have these operations, and returns the highest of their op terms.
-    ReachMoment { rehearsal: String, shards: Vec<(ShardKey, SeqNo)>, limit: Duration } -> PrimaryTerm,
+    ReachPoint { rehearsal: String, shards: Vec<(ShardKey, SeqNo)>, limit: Duration } -> PrimaryTerm,
     "Rehearsal/Reach" => "Rehearsal/Reached" {
         reach(services, &rehearsal, &shards, limit).await
     }

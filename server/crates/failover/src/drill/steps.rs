@@ -1,6 +1,6 @@
-//! A rehearsal as a workflow: choose a moment, wait for the shards of the branch, and watch it until its time to live has passed.
+//! A rehearsal as a workflow: choose a consistent point, wait for the shards of the branch, and watch it until its time to live has passed.
 
-use super::{ACTION, moment, observe, submit};
+use super::{ACTION, observe, point, submit};
 use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use tandem_state::ClusterState;
 use tandem_state::command::rehearsals::RehearsalCommand;
 use tandem_state::rehearsals::{Ending, Phase, Rehearsal};
 
-/// The least time that an attempt to choose a moment gets.
+/// The least time that an attempt to choose a consistent point gets.
 const ATTEMPT_MIN: Duration = Duration::from_secs(2);
 /// A branch with less time left is looked at often, so that it ends on time. It is above the interval of a settled step.
 const ENDING_MILLIS: i64 = 15_000;
@@ -100,7 +100,7 @@ impl Rehearsing {
     async fn create_branch(&self, rehearsal: &Rehearsal, waited: Duration) -> Result<Attempt<()>> {
         let limit = rehearsal.terms.timeout.saturating_sub(waited).max(ATTEMPT_MIN);
         let context = Context::with_timeout(Subject::Node, ACTION, limit);
-        let chosen = clock::timeout(limit, moment::choose(&self.0, &context, rehearsal, waited)).await;
+        let chosen = clock::timeout(limit, point::choose(&self.0, &context, rehearsal, waited)).await;
         let branch = chosen.unwrap_or_else(|| Err(Error::Timeout { reason: "the shards have not reached a consistent point".into() }))?;
         submit(&self.0, &Context::background(ACTION), RehearsalCommand::Branch(branch)).await.map(|_| Attempt::Done(()))
     }

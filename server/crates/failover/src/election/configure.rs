@@ -32,14 +32,14 @@ pub(super) const CHECK_LIMIT: Duration = Duration::from_secs(10);
 #[tandem_common::boxed]
 pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> Result<()> {
     let (state, name) = (services.cluster.state(), &group.name);
-    if let Some((seat, before)) = state.seat(name).zip(state.groups.get(name)) {
-        if seat.is_holder() {
+    if let Some((candidacy, before)) = state.candidacy(name).zip(state.groups.get(name)) {
+        if candidacy.is_holder() {
             return Err(Error::illegal_argument(format!(
                 "this cluster holds the leader lease of replication group [{name}]; to make it follow, send _promote to its follower"
             )));
         }
         let (rule, old) = (&group.rule, &before.rule);
-        if rule.pattern != old.pattern || rule.excludes != old.excludes || group.peer.uuid != seat.other() {
+        if rule.pattern != old.pattern || rule.excludes != old.excludes || group.peer.uuid != candidacy.other() {
             state.leads.refuse_while_on(name, "change its leader or its patterns")?;
         }
     } else if group.options.failover.is_none() {
@@ -59,14 +59,14 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
 #[tandem_common::boxed]
 pub async fn configure(services: &CcrServices, context: &Context, name: &str, wish: Option<Failover>) -> Result<()> {
     let state = services.cluster.state();
-    let (group, seat) = (state.group(name)?, state.seat(name));
-    let terms = match (&wish, seat) {
+    let (group, candidacy) = (state.group(name)?, state.candidacy(name));
+    let terms = match (&wish, candidacy) {
         (Some(wish), _) => terms_of(services, context, &state, group, wish).await?,
-        (None, Some(seat)) => Terms { mode: Mode::Off, ..seat.record().terms.clone() },
+        (None, Some(candidacy)) => Terms { mode: Mode::Off, ..candidacy.record().terms.clone() },
         (None, None) => return Ok(()),
     };
     let witness_alias = wish.and_then(|wish| wish.witnesses.into_iter().next());
-    if seat.is_some_and(|seat| seat.is_holder()) {
+    if candidacy.is_some_and(|candidacy| candidacy.is_holder()) {
         // The other contender may be down, and that may be the reason for the change, so its being unreachable is not an error.
         if terms.mode != Mode::Off
             && let Err(error) = ask_peer(services, context, group, terms.clone(), CHECK_LIMIT, Asking::DryRun).await
@@ -76,17 +76,17 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
         }
         return as_holder(services, context, name, terms, witness_alias).await.map(drop);
     }
-    if seat.is_none() {
+    if candidacy.is_none() {
         state.followed_group(name)?;
     }
     let record = ask_peer(services, context, group, terms, CALL_LIMIT, Asking::Change).await?;
-    match (record.filter(|record| record.terms.mode != Mode::Off && record.group == name), seat) {
+    match (record.filter(|record| record.terms.mode != Mode::Off && record.group == name), candidacy) {
         (Some(record), _) => {
             let command = LeadCommand { id: record.id.clone(), change: Change::Join(record), witness_alias };
             submit(&services.cluster, context, command).await.map(drop)
         }
         // A former leader that is not following yet stays blocked, or both clusters would accept writes.
-        (None, Some(seat)) if group.is_followed() => commit(services, context, &seat.lead.id, Change::Leave).await.map(drop),
+        (None, Some(candidacy)) if group.is_followed() => commit(services, context, &candidacy.lead.id, Change::Leave).await.map(drop),
         (None, _) => Ok(()),
     }
 }
@@ -99,7 +99,7 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
 pub async fn reconfigure(services: &CcrServices, context: &Context, name: &str, wish: Failover) -> Result<()> {
     let state = services.cluster.state();
     roles::require_each(services, context, PROMOTE, &[state.group(name)?.local_pattern()])?;
-    if state.seat(name).is_none() {
+    if state.candidacy(name).is_none() {
         // The leader may not know the group yet. Putting it tells the leader, and checks the permissions there.
         return Err(Error::illegal_argument(format!(
             "replication group [{name}] has no failover to change; put the group on its follower with [failover]"
@@ -117,12 +117,12 @@ pub async fn switch_off(services: &CcrServices, context: &Context, name: &str, a
     let state = services.cluster.state();
     let group = state.group(name)?;
     roles::require_each(services, context, PROMOTE, &[group.local_pattern()])?;
-    match state.seat(name).filter(|_| accept_two_leaders) {
+    match state.candidacy(name).filter(|_| accept_two_leaders) {
         None => configure(services, context, name, None).await,
-        Some(seat) => {
+        Some(candidacy) => {
             log::warn!(group = name, "failover is switched off without the voters, on request; two clusters may take writes");
             let change = if group.is_followed() { Change::Leave } else { Change::ForceOff };
-            commit(services, context, &seat.lead.id, change).await.map(drop)
+            commit(services, context, &candidacy.lead.id, change).await.map(drop)
         }
     }
 }
@@ -141,11 +141,11 @@ pub(super) async fn as_holder(
     let present = state.leads.record(name).filter(|_| terms.mode == Mode::Off);
     let mut terms = present.map_or(terms, |record| Terms { mode: Mode::Off, ..record.terms.clone() });
     terms.maintenance_until_millis = if terms.mode == Mode::Automatic { state.maintenance_until(name, clock::wall_millis()) } else { None };
-    let id = match state.seat(name) {
-        Some(seat) if seat.is_holder() => {
-            Record { terms: terms.clone(), old_witness: None, ..seat.record().clone() }.check()?;
-            check_lease(seat.record(), &terms)?;
-            seat.lead.id.clone()
+    let id = match state.candidacy(name) {
+        Some(candidacy) if candidacy.is_holder() => {
+            Record { terms: terms.clone(), old_witness: None, ..candidacy.record().clone() }.check()?;
+            check_lease(candidacy.record(), &terms)?;
+            candidacy.lead.id.clone()
         }
         None if terms.mode == Mode::Off => return Ok(None),
         None if !group.is_followed() => {
@@ -174,8 +174,8 @@ pub(super) async fn store_terms(
     submit(&services.cluster, context, LeadCommand { id: id.clone(), change: Change::Want(terms.clone()), witness_alias }).await?;
     let stored = |state: &ClusterState| {
         let record = &state.leads.votes.get(&id)?.record;
-        let is_done = match state.seat(name) {
-            Some(seat) => terms.mode != Mode::Off && seat.is_settled() && record.old_witness.is_none(),
+        let is_done = match state.candidacy(name) {
+            Some(candidacy) => terms.mode != Mode::Off && candidacy.is_settled() && record.old_witness.is_none(),
             None => true,
         };
         (is_done && record.terms == terms).then(|| Arc::clone(record))

@@ -23,7 +23,7 @@ use tandem_protection::faults::{self, NodeConditions};
 use tandem_protection::fitness;
 use tandem_state::ClusterState;
 use tandem_state::groups::Peer;
-use tandem_state::lead::{Mode, Record, Seat, Version};
+use tandem_state::lead::{Candidacy, Mode, Record, Version};
 
 /// The maximum interval between two polls of the contender, if its lease is short or a call is under way.
 const SHORT_TICK: Duration = Duration::from_millis(40);
@@ -103,14 +103,14 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
     let (mut states, mut seen) = (services.cluster.watch(), None::<Arc<ClusterState>>);
     while services.cluster.manager_term() == Some(term) {
         let state = Arc::clone(&states.borrow_and_update());
-        let Some(seat) = state.seat(group).filter(|seat| seat.lead.id == id) else { return };
+        let Some(candidacy) = state.candidacy(group).filter(|candidacy| candidacy.lead.id == id) else { return };
         if seen.as_ref().is_none_or(|seen| !Arc::ptr_eq(seen, &state)) {
-            log_change(seen.as_ref().and_then(|seen| seen.seat(group)).map(Seat::record), seat.record());
-            task.read_state(&state, seat);
+            log_change(seen.as_ref().and_then(|seen| seen.candidacy(group)).map(Candidacy::record), candidacy.record());
+            task.read_state(&state, candidacy);
             seen = Some(Arc::clone(&state));
         }
-        task.poll(seat);
-        let is_at_ease = seat.record().terms.lease >= clock::TICK * TICKS_PER_LEASE && task.running.is_empty();
+        task.poll(candidacy);
+        let is_at_ease = candidacy.record().terms.lease >= clock::TICK * TICKS_PER_LEASE && task.running.is_empty();
         let done = tokio::select! {
             Some(done) = task.running.next() => Some(done),
             changed = states.changed() => if changed.is_ok() { None } else { return },
@@ -123,9 +123,9 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
 }
 
 impl<'a> Task<'a> {
-    fn read_state(&mut self, state: &ClusterState, seat: Seat<'_>) {
+    fn read_state(&mut self, state: &ClusterState, candidacy: Candidacy<'_>) {
         self.contender.introduce(state.presence(&self.services.cluster.local_node().http_address));
-        self.situation.is_copy = self.contender.is_copy(seat);
+        self.situation.is_copy = self.contender.is_copy(candidacy);
         let group = state.groups.get(self.group);
 
         self.situation = situation::from_state(state, self.group, clock::wall_millis(), self.situation);
@@ -152,22 +152,22 @@ impl<'a> Task<'a> {
         }
     }
 
-    fn report_handover(&mut self, seat: Seat<'_>) {
+    fn report_handover(&mut self, candidacy: Candidacy<'_>) {
         let is_handing_over = self.contender.is_handing_over();
         if is_handing_over
             && !self.report.is_handing_over
             && let Some((_, reason)) = &self.report.fault
         {
-            let to = seat.record().name_of(seat.other());
+            let to = candidacy.record().name_of(candidacy.other());
             log::warn!(group = self.group, to, reason, "this cluster cannot take all writes, and lets its standby take over");
         }
         self.report.is_handing_over = is_handing_over;
     }
 
-    fn poll(&mut self, seat: Seat<'_>) {
-        let (services, group, record, now) = (self.services, self.group, seat.record(), clock::lease_now());
-        self.situation.is_free = services.memory::<Voters>().is_free_for(self.term, seat.me, record);
-        self.situation.hears_other = services.memory::<Voters>().hears_other(self.term, seat);
+    fn poll(&mut self, candidacy: Candidacy<'_>) {
+        let (services, group, record, now) = (self.services, self.group, candidacy.record(), clock::lease_now());
+        self.situation.is_free = services.memory::<Voters>().is_free_for(self.term, candidacy.me, record);
+        self.situation.hears_other = services.memory::<Voters>().hears_other(self.term, candidacy);
         self.situation.is_in_maintenance = record.terms.maintenance_until(clock::wall_millis()).is_some();
         self.situation.lag = self.lag.map(|(asked, lag)| lag + now.saturating_duration_since(asked));
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
@@ -181,7 +181,7 @@ impl<'a> Task<'a> {
         self.situation.own_fitness = self.own_fitness(record);
         self.situation.standby_fitness = services.memory::<PeerConditions>().fitness(record).map(|(fitness, _)| fitness);
         self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
-        self.situation.is_switchover_deserted = reclaim::is_switchover_deserted(services, seat, self.began.elapsed());
+        self.situation.is_switchover_deserted = reclaim::is_switchover_deserted(services, candidacy, self.began.elapsed());
         self.free_since = self.situation.is_free.then(|| self.free_since.unwrap_or(now));
         let extra_wait = overload::extra_wait(services);
         self.situation.is_leader_busy = services.memory::<PeerConditions>().is_electing(record, ELECTION_WAIT + extra_wait)
@@ -189,16 +189,16 @@ impl<'a> Task<'a> {
         if self.try_begin(Job::Nodes, now) {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }
-        if let Some(lease) = self.contender.lease(record).filter(|_| seat.is_holder()) {
+        if let Some(lease) = self.contender.lease(record).filter(|_| candidacy.is_holder()) {
             services.cluster.extend_lead(self.id, lease);
         }
-        for step in self.contender.poll(seat, &self.situation, now) {
-            self.start(step, seat, now);
+        for step in self.contender.poll(candidacy, &self.situation, now) {
+            self.start(step, candidacy, now);
         }
-        self.report_handover(seat);
-        let standing = Standing::of(seat, &self.situation);
+        self.report_handover(candidacy);
+        let standing = Standing::of(candidacy, &self.situation);
         let would =
-            record.terms.mode == Mode::Observe && !seat.is_holder() && standing.may_stand() && self.contender.could_win(record, now);
+            record.terms.mode == Mode::Observe && !candidacy.is_holder() && standing.may_stand() && self.contender.could_win(record, now);
         if would && !self.report.would_take_over {
             log::warn!(group, "this cluster would take the replication group over now, but its failover only observes");
         }
@@ -206,15 +206,15 @@ impl<'a> Task<'a> {
         let objection = |voter: &Peer| Some((voter.uuid.clone(), self.contender.objection(&voter.uuid)?));
         self.report.objections = record.voters().filter_map(objection).collect();
         self.report.clones = self.contender.clones(record);
-        (self.report.is_copy, self.report.is_stranger) = (self.situation.is_copy, self.contender.is_stranger(seat));
+        (self.report.is_copy, self.report.is_stranger) = (self.situation.is_copy, self.contender.is_stranger(candidacy));
         services.memory::<Reports>().0.lock().insert(self.id.to_owned(), (self.report.clone(), self.witness_asked));
     }
 
-    fn start(&mut self, step: Step, seat: Seat<'_>, now: Instant) {
+    fn start(&mut self, step: Step, candidacy: Candidacy<'_>, now: Instant) {
         let (services, group, id) = (self.services, self.group, self.id);
         let work: BoxFuture<'a, Done> = match step {
             Step::Send(request) => {
-                let me = seat.me.to_owned();
+                let me = candidacy.me.to_owned();
                 Box::pin(async move {
                     let reply = clock::timeout(request.record.terms.call_limit(), send(services, &me, &request)).await;
                     Done::Call(request, now, reply.unwrap_or_else(|| Err(Error::Timeout { reason: "no reply in time".into() })))
@@ -229,16 +229,17 @@ impl<'a> Task<'a> {
             }),
             Step::Compare if self.try_begin(Job::Compare, now) => Box::pin(async move {
                 let state = services.cluster.state();
-                let version = state.seat(group).filter(|seat| seat.is_settled()).map(|seat| seat.record().version());
+                let version =
+                    state.candidacy(group).filter(|candidacy| candidacy.is_settled()).map(|candidacy| candidacy.record().version());
                 let has_caught_up = version.is_some() && synchronous::has_caught_up(services, &state, group).await;
                 Done::Compared(version.filter(|_| has_caught_up))
             }),
             Step::Promote if self.try_begin(Job::Promote, now) => {
-                let last_renewal = services.memory::<PeerConditions>().last_renewal(seat.record());
+                let last_renewal = services.memory::<PeerConditions>().last_renewal(candidacy.record());
                 Box::pin(async move { Done::Job(Job::Promote, group::open(services, &background(WORK_LIMIT), group, last_renewal).await) })
             }
             Step::Rejoin if self.try_begin(Job::Rejoin, now) => {
-                let record = Arc::clone(&seat.vote.record);
+                let record = Arc::clone(&candidacy.vote.record);
                 Box::pin(async move { Done::Job(Job::Rejoin, rejoin(services, &record).await) })
             }
             _ => return,
@@ -336,13 +337,13 @@ async fn rejoin(services: &CcrServices, record: &Record) -> Result<()> {
 
 fn log_change(before: Option<&Record>, record: &Record) {
     if before.is_some_and(|before| before.version() != record.version()) {
-        let heirs: Vec<&str> = record.heirs.iter().map(|heir| record.name_of(heir)).collect();
+        let in_sync: Vec<&str> = record.in_sync.iter().map(|successor| record.name_of(successor)).collect();
         log::info!(
             group = record.group,
             leader = record.name_of(&record.holder),
             epoch = record.epoch,
             phase = ?record.phase,
-            heirs = heirs.join(","),
+            in_sync = in_sync.join(","),
             mode = record.terms.mode.as_str(),
             "the leader lease of a replication group has changed"
         );

@@ -115,7 +115,7 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
 
 /// Answers a candidate of the record `id`, early if it leaves the in-sync set.
 pub(super) async fn answer_as_witness(services: &CcrServices, caller: Peer, id: String, was_in_sync: bool) -> Result<Option<WitnessView>> {
-    let has_left = |state: &ClusterState| state.leads.votes.get(&id).is_some_and(|vote| !vote.record.heirs.contains(&caller.uuid));
+    let has_left = |state: &ClusterState| state.leads.votes.get(&id).is_some_and(|vote| !vote.record.in_sync.contains(&caller.uuid));
     services.cluster.wait_for(&background(WITNESS_HOLD), |state| (was_in_sync && has_left(state)).then_some(())).await;
     ask_manager(services, &background(GRACE), GetWitnessView(caller.uuid, id)).await
 }
@@ -129,7 +129,7 @@ pub(super) fn witness_view(services: &CcrServices, caller: &str, id: &str) -> Op
     if !is_open || !record.is_contender(caller) || holder != record.holder || holder == caller {
         return None;
     }
-    Some(WitnessView { renewal_age: clock::now().saturating_duration_since(granted), is_caller_in_sync: record.heirs.contains(caller) })
+    Some(WitnessView { renewal_age: clock::now().saturating_duration_since(granted), is_caller_in_sync: record.in_sync.contains(caller) })
 }
 
 /// On the cluster manager of a witness: returns how long ago it has renewed the caller's own lease.

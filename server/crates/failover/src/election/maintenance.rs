@@ -8,20 +8,20 @@ use tandem_common::feature_level::PAIR_OPERATIONS;
 use tandem_common::{Context, Error, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::groups::Peer;
-use tandem_state::lead::{Seat, Terms};
+use tandem_state::lead::{Candidacy, Terms};
 
 /// How long a voter may take to report its feature level.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Checks that every voter can store a window. One of an earlier release would drop it from the record, and fail over all the same.
 #[tandem_common::boxed]
-pub(crate) async fn check_voters(services: &CcrServices, context: &Context, seat: Seat<'_>) -> Result<()> {
+pub(crate) async fn check_voters(services: &CcrServices, context: &Context, candidacy: Candidacy<'_>) -> Result<()> {
     services.cluster.state().require_feature_level(PAIR_OPERATIONS, "maintenance")?;
     // They were checked when that window was stored.
-    if seat.record().terms.maintenance_until_millis.is_some() {
+    if candidacy.record().terms.maintenance_until_millis.is_some() {
         return Ok(());
     }
-    let others: Vec<&Peer> = seat.record().voters().filter(|voter| voter.uuid != seat.me).collect();
+    let others: Vec<&Peer> = candidacy.record().voters().filter(|voter| voter.uuid != candidacy.me).collect();
     for voter in others {
         let name = &voter.name;
         let reason = match voter_level(services, context, voter).await? {
@@ -44,8 +44,8 @@ async fn voter_level(services: &CcrServices, context: &Context, voter: &Peer) ->
 
 /// On the holder: sets or ends the window, and returns when a quorum has stored that.
 #[tandem_common::boxed]
-pub(crate) async fn store(services: &CcrServices, context: &Context, seat: Seat<'_>, until_millis: Option<i64>) -> Result<()> {
-    let record = seat.record();
+pub(crate) async fn store(services: &CcrServices, context: &Context, candidacy: Candidacy<'_>, until_millis: Option<i64>) -> Result<()> {
+    let record = candidacy.record();
     let terms = Terms { maintenance_until_millis: until_millis, ..record.terms.clone() };
     store_terms(services, context, &record.group, record.id.clone(), terms, None).await?;
     log::info!(group = record.group, until = ?until_millis.map(tandem_common::units::iso_time), "the maintenance window has changed");

@@ -23,10 +23,10 @@ impl PeerConditions {
     /// Records a request of the cluster `sender`. This waits for nothing, because Raft may hang with the disk.
     pub(super) fn hear(&self, state: &ClusterState, sender: &str, request: &Request) {
         let id = &request.record.id;
-        if !state.seat(&request.record.group).is_some_and(|seat| seat.lead.id == *id && seat.other() == sender) {
+        if !state.candidacy(&request.record.group).is_some_and(|candidacy| candidacy.lead.id == *id && candidacy.other() == sender) {
             return;
         }
-        let in_sync = request.caller.as_ref().filter(|caller| caller.stands_as_heir);
+        let in_sync = request.caller.as_ref().filter(|caller| caller.stands_as_in_sync);
         let mut heard = self.0.lock();
         heard.retain(|id, _| state.leads.votes.contains_key(id));
         let fitness = in_sync.map_or(StandbyFitness::Unfit, |caller| caller.fitness);

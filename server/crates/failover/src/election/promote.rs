@@ -44,10 +44,10 @@ impl Drop for Claim {
 #[tandem_common::boxed]
 pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Option<Claim>> {
     let state = services.cluster.state();
-    let Some(seat) = state.seat(name) else { return Ok(None) };
+    let Some(candidacy) = state.candidacy(name) else { return Ok(None) };
     state.followed_group(name)?;
-    let (record, id) = (seat.record(), &seat.lead.id);
-    if seat.lead.is_claimed && !request.accept_two_leaders && !request.takes_up_claim {
+    let (record, id) = (candidacy.record(), &candidacy.lead.id);
+    if candidacy.lead.is_claimed && !request.accept_two_leaders && !request.takes_up_claim {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is being promoted already") });
     }
     let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };
@@ -60,21 +60,21 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
         return Ok(Some(claim));
     }
     let clones = status(services, context, name).await.map(|status| status.report.clones).unwrap_or_default();
-    if let Some(clones) = clones.iter().find(|clones| clones.cluster == seat.me) {
+    if let Some(clones) = clones.iter().find(|clones| clones.cluster == candidacy.me) {
         return Err(copies::cloned(record, clones));
     }
     commit(services, context, id, Change::Claim(true)).await?;
     let waiting = background(record.terms.binding() * 2 + ClusterService::STALE_NODE_LIMIT);
     let is_won = |state: &ClusterState| {
-        let seat = state.seat(name)?;
+        let candidacy = state.candidacy(name)?;
         // A leader that has won a later epoch may have given the switchover up, and taken writes since.
-        if request.takes_up_claim && !seat.is_holder() && seat.record().epoch > record.epoch {
+        if request.takes_up_claim && !candidacy.is_holder() && candidacy.record().epoch > record.epoch {
             return Some(false);
         }
-        (seat.is_holder() && seat.is_settled() && seat.record().phase != Phase::Released).then_some(true)
+        (candidacy.is_holder() && candidacy.is_settled() && candidacy.record().phase != Phase::Released).then_some(true)
     };
     let ask_to_yield = async {
-        if let Err(error) = ask_to_yield(services, &waiting, record, seat.me).await {
+        if let Err(error) = ask_to_yield(services, &waiting, record, candidacy.me).await {
             log::info!(group = name, %error, "the leader has not released its lease, so the lease has to expire");
         }
         std::future::pending::<Option<bool>>().await
@@ -83,7 +83,7 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
         won = services.cluster.wait_for(&waiting, is_won) => won,
         never = ask_to_yield => never,
     };
-    let (leader, witness) = (record.name_of(seat.other()), &record.terms.witness.name);
+    let (leader, witness) = (record.name_of(candidacy.other()), &record.terms.witness.name);
     let reason = format!(
         "replication group [{name}] was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
          does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]"
@@ -108,7 +108,7 @@ pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
         // Failover was only observing, so the old leader was not stopped. The lead is meaningless now, so switch failover off.
         return commit(services, &context, &claim.id, Change::ForceOff).await.map(drop);
     }
-    let is_confirmed = || services.cluster.state().seat(name).is_none_or(|seat| services.cluster.lead_left(seat).is_ok());
+    let is_confirmed = || services.cluster.state().candidacy(name).is_none_or(|candidacy| services.cluster.lead_left(candidacy).is_ok());
     if !wait_until(LOOK_INTERVAL, context.remaining(), is_confirmed).await {
         let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its leader lease in time");
         return Err(Error::Timeout { reason });

@@ -29,16 +29,16 @@ pub(super) async fn before_shutdown(services: &CcrServices, context: &Context, g
     wait_until(POLL_INTERVAL, record.terms.silence(), || fitness().is_some()).await;
 
     let state = services.cluster.state();
-    let seat = state.seat(group).ok_or_else(|| configure::no_failover(group))?;
+    let candidacy = state.candidacy(group).ok_or_else(|| configure::no_failover(group))?;
     // Another node may have asked first.
-    if !seat.is_holder() || seat.lead.is_yielding || seat.record().phase == Phase::Released {
+    if !candidacy.is_holder() || candidacy.lead.is_yielding || candidacy.record().phase == Phase::Released {
         return Ok(());
     }
-    let is_in_sync = seat.record().heirs.contains(seat.other()) && state.is_group_complete(group, seat.other());
+    let is_in_sync = candidacy.record().in_sync.contains(candidacy.other()) && state.is_group_complete(group, candidacy.other());
     if !is_in_sync || fitness().is_none_or(|fitness| fitness == StandbyFitness::Unfit) {
         return refuse("the standby is not ready to take over");
     }
-    log::info!(group, to = record.name_of(seat.other()), "handing over, because this cluster shuts down");
+    log::info!(group, to = record.name_of(candidacy.other()), "handing over, because this cluster shuts down");
     commit(services, context, &record.id, Change::Yield(record.epoch)).await.map(drop)
 }
 

@@ -126,12 +126,12 @@ async fn configured(services: &CcrServices, context: &Context, caller: &Peer, as
 async fn released(services: &CcrServices, caller: &Peer, group: &str) -> Result<Arc<Record>> {
     let state = services.cluster.state();
     require_peer(&state, caller, group)?;
-    let seat = state.seat(group).ok_or_else(|| configure::no_failover(group))?;
-    copies::refuse_cloned(seat.vote, &caller.uuid)?;
-    let (context, epoch) = (background(configure::CHANGE_LIMIT), seat.record().epoch);
-    if seat.is_holder() && seat.record().phase == Phase::Open {
+    let candidacy = state.candidacy(group).ok_or_else(|| configure::no_failover(group))?;
+    copies::refuse_cloned(candidacy.vote, &caller.uuid)?;
+    let (context, epoch) = (background(configure::CHANGE_LIMIT), candidacy.record().epoch);
+    if candidacy.is_holder() && candidacy.record().phase == Phase::Open {
         log::info!(group, to = caller.name, "handing over the leader lease of a replication group");
-        commit(services, &context, &seat.lead.id, Change::Yield(epoch)).await?;
+        commit(services, &context, &candidacy.lead.id, Change::Yield(epoch)).await?;
     }
     let is_over = |record: &&Arc<Record>| record.epoch > epoch || record.phase != Phase::Open || record.holder == caller.uuid;
     let record = services.cluster.wait_for(&context, |state| state.leads.record(group).filter(is_over).cloned()).await;

@@ -10,7 +10,7 @@ use tandem_common::{Action, Context, NodeId, Subject, log, poll_until};
 use tandem_following::CcrServices;
 use tandem_protection::fitness::open_members;
 use tandem_state::groups::Group;
-use tandem_state::lead::{Phase, Seat};
+use tandem_state::lead::{Candidacy, Phase};
 use tandem_state::{ClusterState, DiscoveryNode, ShardRouting};
 
 const ACTION: Action = Action("internal:replication/shutdown");
@@ -27,8 +27,10 @@ const NOTICE_LIMIT: Duration = Duration::from_secs(2);
 pub async fn hand_over(services: &CcrServices, limit: Duration) {
     node_condition::mark_stopping(services);
     let state = services.cluster.state();
-    let seats = state.leads.groups.keys().filter_map(|group| state.seat(group));
-    let led: Vec<Seat<'_>> = seats.filter(|seat| seat.is_holder() && seat.record().is_automatic() && seat.other_may_be_heir()).collect();
+    let candidacies = state.leads.groups.keys().filter_map(|group| state.candidacy(group));
+    let led: Vec<Candidacy<'_>> = candidacies
+        .filter(|candidacy| candidacy.is_holder() && candidacy.record().is_automatic() && candidacy.other_may_be_in_sync())
+        .collect();
     if led.is_empty() {
         return;
     }
@@ -41,7 +43,7 @@ pub async fn hand_over(services: &CcrServices, limit: Duration) {
     if may_have_quorum && poll_until(SIGNAL_SPREAD, QUORUM_WAIT.min(limit / 2), probe, |has_quorum| *has_quorum).await {
         election::announce_resignation(services, QUORUM_WAIT.min(context.remaining())).await;
     } else {
-        tandem_common::join_all(led.into_iter().map(|seat| hand_over_group(services, &context, &seat.record().group))).await;
+        tandem_common::join_all(led.into_iter().map(|candidacy| hand_over_group(services, &context, &candidacy.record().group))).await;
     }
 }
 
@@ -50,8 +52,9 @@ async fn hand_over_group(services: &CcrServices, context: &Context, group: &str)
         log::info!(group, %error, "the leader shuts down without a handover");
         return;
     }
-    let is_taken =
-        |state: &ClusterState| state.seat(group).filter(|seat| !seat.is_holder() && seat.record().phase == Phase::Open).map(drop);
+    let is_taken = |state: &ClusterState| {
+        state.candidacy(group).filter(|candidacy| !candidacy.is_holder() && candidacy.record().phase == Phase::Open).map(drop)
+    };
     match services.cluster.wait_for(context, is_taken).await {
         Some(()) => log::info!(group, "the standby has taken over before the shutdown"),
         None => log::warn!(group, "the standby has not taken over before the shutdown"),

@@ -24,7 +24,7 @@ pub(crate) fn from_state(state: &ClusterState, name: &str, now_millis: i64, know
     Situation {
         follows: group.is_some_and(|group| group.is_followed()),
         is_fit: group.is_some_and(|group| unfitness(state, group).is_none()),
-        is_complete: state.seat(name).is_some_and(|seat| state.is_group_complete(name, seat.other())),
+        is_complete: state.candidacy(name).is_some_and(|candidacy| state.is_group_complete(name, candidacy.other())),
         is_in_maintenance: state.maintenance_until(name, now_millis).is_some(),
         ..known
     }
@@ -37,7 +37,12 @@ pub(crate) fn from_state(state: &ClusterState, name: &str, now_millis: i64, know
 pub(super) async fn fence(services: &CcrServices, group: &str) {
     let known_to_all = poll_until(FENCE_PAUSE, Duration::MAX, || is_known_to_all(services, group), |is_known| *is_known);
     // No node gets the leader lease once this cluster yields, so it is enough that the last one has expired.
-    let yielding = services.cluster.state().seat(group).filter(|seat| seat.lead.is_yielding).map(|seat| seat.record().terms.binding());
+    let yielding = services
+        .cluster
+        .state()
+        .candidacy(group)
+        .filter(|candidacy| candidacy.lead.is_yielding)
+        .map(|candidacy| candidacy.record().terms.binding());
     clock::timeout(yielding.unwrap_or(Duration::MAX).min(ClusterService::STALE_NODE_LIMIT), known_to_all).await;
 }
 

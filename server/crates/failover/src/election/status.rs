@@ -54,7 +54,7 @@ pub(crate) async fn report(services: &CcrServices, name: &str, since: Option<Ins
         let age_max = since.map(|since| clock::now().saturating_duration_since(since));
         let report =
             ask_manager(services, &background(REPORT_TIMEOUT), GetReport(record.id.clone())).await.ok().flatten().unwrap_or_default();
-        let claims_sync = report.standing == Some(Standing::Heir) && report.voters.get(witness) == Some(&None);
+        let claims_sync = report.standing == Some(Standing::InSync) && report.voters.get(witness) == Some(&None);
         let is_outdated = claims_sync && report.witness_answer_age.zip(age_max).is_some_and(|(age, age_max)| age > age_max);
         (report, is_outdated)
     };
@@ -67,7 +67,8 @@ pub(crate) async fn report(services: &CcrServices, name: &str, since: Option<Ins
 
 /// Reads the leases of this node for a group.
 pub(crate) fn lease(services: &CcrServices, name: &str) -> NodeLease {
-    let leader_lease = services.cluster.state().seat(name).map_or(Err(Blocked::Opening), |seat| services.cluster.lead_left(seat));
+    let leader_lease =
+        services.cluster.state().candidacy(name).map_or(Err(Blocked::Opening), |candidacy| services.cluster.lead_left(candidacy));
     NodeLease {
         has_cluster_manager: services.cluster.check_lease().is_ok(),
         leader_lease,
@@ -88,10 +89,10 @@ pub fn leader(services: &CcrServices, context: &Context, name: &str, index: Opti
             false => Leader { refusal: Some(format!("replication group [{name}] is not known in this cluster")), ..Leader::default() },
         };
     };
-    let seat = state.seat(name);
-    let enforced = seat.filter(|seat| state.enforces_lead(*seat));
-    let is_here = enforced.map_or(!group.is_followed() && !group.is_replaced(), |seat| seat.is_holder());
+    let candidacy = state.candidacy(name);
+    let enforced = candidacy.filter(|candidacy| state.enforces_lead(*candidacy));
+    let is_here = enforced.map_or(!group.is_followed() && !group.is_replaced(), |candidacy| candidacy.is_holder());
     let refusal = leadership::refusal(&state, group, lease(services, name)).map(|(_, reason)| reason);
     let leader = if is_here { &state.cluster_name } else { &group.peer.name };
-    Leader { refusal, name: Some(leader.clone()), epoch: seat.map(|seat| seat.record().epoch) }
+    Leader { refusal, name: Some(leader.clone()), epoch: candidacy.map(|candidacy| candidacy.record().epoch) }
 }

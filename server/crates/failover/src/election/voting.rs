@@ -8,7 +8,7 @@ use tandem_cluster::lead::{Ask, Decision, Reply, Request, Voter};
 use tandem_common::env::{clock, rng};
 use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
-use tandem_state::lead::{Change, Mode, Record, Seat};
+use tandem_state::lead::{Candidacy, Change, Mode, Record};
 
 /// The maximum commit rounds per request. Unless it races with others, it stores a record, a vote and what it shows of copies.
 const ROUNDS_MAX: usize = 8;
@@ -37,8 +37,9 @@ impl Voters {
     }
 
     /// Whether the voter has heard the incarnation of the other contender that it has stored.
-    pub(super) fn hears_other(&self, term: u64, seat: Seat<'_>) -> bool {
-        self.with(term, |voters| voters.get(&seat.lead.id).is_some_and(|voter| voter.has_heard(seat.vote, seat.other()))).unwrap_or(false)
+    pub(super) fn hears_other(&self, term: u64, candidacy: Candidacy<'_>) -> bool {
+        self.with(term, |voters| voters.get(&candidacy.lead.id).is_some_and(|voter| voter.has_heard(candidacy.vote, candidacy.other())))
+            .unwrap_or(false)
     }
 
     /// Runs `work` under the lock, unless `term` is over.

@@ -82,7 +82,8 @@ pub async fn forward_read(
             LeaderStatus::Partitioned if !is_current => return Err(refusal(group, "the leader is unreachable from here")),
             // The other cluster has won the election, and may take writes before its next answer arrives.
             LeaderStatus::NotLeading
-                if role == Role::Between && now < until && state.seat(&group.name).is_some_and(|seat| !seat.is_holder()) => {}
+                if role == Role::Between && now < until && state.candidacy(&group.name).is_some_and(|candidacy| !candidacy.is_holder()) => {
+            }
             LeaderStatus::Unknown | LeaderStatus::Suspect if !is_current && now < until => {}
             _ => return Ok(answer_with_warning(&state, context)),
         }

@@ -1,4 +1,4 @@
-//! Finds the common checkpoint of a group: the newest moment whose operations are all on disk in this cluster.
+//! Finds the common checkpoint of a group: the newest consistent point whose operations are all on disk in this cluster.
 
 use super::requests::GetConfirmed;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use tandem_common::{Context, IndexUuid, NodeId, SeqNo};
 use tandem_following::{CcrServices, resync};
 use tandem_indices::{Role, ShardKey};
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, IndexPosition, Moment};
+use tandem_state::groups::{ConsistentPoint, Group, IndexPosition};
 
 /// The timeout for asking a node for its checkpoints.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -48,29 +48,29 @@ pub(super) fn confirmed_here(services: &CcrServices, shards: &[ShardKey]) -> Vec
     shards.iter().filter_map(confirmed).collect()
 }
 
-/// The progress of a group's members through its moments.
+/// The progress of a group's members through its consistent points.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Reached {
-    /// The newest moment that is confirmed, if it is newer than the common checkpoint.
+    /// The newest consistent point that is confirmed, if it is newer than the common checkpoint.
     pub(super) common: Option<u64>,
-    /// The leader indices that prevent the next moment from being confirmed.
+    /// The leader indices that prevent the next consistent point from being confirmed.
     pub(super) waiting_for: Vec<String>,
 }
 
-/// Compares the moments above the common checkpoint, oldest first, with the confirmed checkpoints. `is_exempt` selects the leader indices
+/// Compares the consistent points above the common checkpoint, oldest first, with the confirmed checkpoints. `is_exempt` selects the leader indices
 /// that this cluster no longer follows. Pure.
-pub(super) fn reached(moments: &[&Moment], confirmed: &Confirmed, is_exempt: &dyn Fn(&IndexUuid) -> bool) -> Reached {
-    let Some(newest) = moments.last() else { return Reached::default() };
+pub(super) fn reached(points: &[&ConsistentPoint], confirmed: &Confirmed, is_exempt: &dyn Fn(&IndexUuid) -> bool) -> Reached {
+    let Some(newest) = points.last() else { return Reached::default() };
     let has = |uuid: &IndexUuid, position: &IndexPosition| {
         // An index that is deleted or closed on the leader sends no further operations, so what was received counts as complete.
         let goes_on = newest.indices.get(uuid).is_some_and(|now| !now.checkpoints.is_empty()) && !is_exempt(uuid);
         let is_here = |(number, wanted): (u32, &SeqNo)| confirmed.get(uuid).and_then(|shards| shards.get(&number)) >= Some(wanted);
         !goes_on || (0u32..).zip(&position.checkpoints).all(is_here)
     };
-    let common = moments.iter().rposition(|moment| moment.indices.iter().all(|(uuid, position)| has(uuid, position)));
-    let next = moments.get(common.map_or(0, |position| position + 1)).into_iter().flat_map(|moment| &moment.indices);
+    let common = points.iter().rposition(|point| point.indices.iter().all(|(uuid, position)| has(uuid, position)));
+    let next = points.get(common.map_or(0, |position| position + 1)).into_iter().flat_map(|point| &point.indices);
     Reached {
-        common: common.map(|position| moments[position].id),
+        common: common.map(|position| points[position].id),
         waiting_for: next.filter(|(uuid, position)| !has(uuid, position)).map(|(_, position)| position.name.clone()).collect(),
     }
 }
@@ -106,33 +106,33 @@ pub(super) mod tests {
         }
     }
 
-    /// A moment of indices with one shard each.
-    pub(in crate::group) fn moment(id: u64, positions: &[(&str, i64)]) -> Moment {
+    /// A consistent point of indices with one shard each.
+    pub(in crate::group) fn point(id: u64, positions: &[(&str, i64)]) -> ConsistentPoint {
         let position = |(name, position): &(&str, i64)| {
             let position = IndexPosition { name: (*name).into(), checkpoints: vec![SeqNo(*position)], ..IndexPosition::default() };
             (IndexUuid((*name).into()), Arc::new(position))
         };
-        Moment { id, indices: positions.iter().map(position).collect(), ..Moment::default() }
+        ConsistentPoint { id, indices: positions.iter().map(position).collect(), ..ConsistentPoint::default() }
     }
 
-    fn reach(moments: &[Moment], confirmed: &[(&str, i64)], exempt: &str) -> (Option<u64>, String) {
+    fn reach(points: &[ConsistentPoint], confirmed: &[(&str, i64)], exempt: &str) -> (Option<u64>, String) {
         let confirmed = confirmed.iter().map(|(name, at)| (IndexUuid((*name).into()), BTreeMap::from([(0, SeqNo(*at))]))).collect();
-        let found = reached(&moments.iter().collect::<Vec<_>>(), &confirmed, &|uuid| uuid.as_str() == exempt);
+        let found = reached(&points.iter().collect::<Vec<_>>(), &confirmed, &|uuid| uuid.as_str() == exempt);
         (found.common, found.waiting_for.join(","))
     }
 
     #[test]
     fn a_stalled_index_holds_back_the_common_checkpoint_and_is_reported() {
-        let moments = [moment(1, &[("a", 1), ("b", -1)]), moment(2, &[("a", 5), ("b", 3)]), moment(3, &[("a", 9), ("b", 3)])];
-        assert_eq!(reach(&moments, &[("a", 9), ("b", 3)], ""), (Some(3), String::new()));
-        assert_eq!(reach(&moments, &[("a", 9), ("b", 2)], ""), (Some(1), "b".into()));
-        assert_eq!(reach(&moments, &[("a", 9)], ""), (None, "b".into()), "an empty index must be here, too");
-        assert_eq!(reach(&moments, &[("a", 6)], "b"), (Some(2), "a".into()));
+        let points = [point(1, &[("a", 1), ("b", -1)]), point(2, &[("a", 5), ("b", 3)]), point(3, &[("a", 9), ("b", 3)])];
+        assert_eq!(reach(&points, &[("a", 9), ("b", 3)], ""), (Some(3), String::new()));
+        assert_eq!(reach(&points, &[("a", 9), ("b", 2)], ""), (Some(1), "b".into()));
+        assert_eq!(reach(&points, &[("a", 9)], ""), (None, "b".into()), "an empty index must be here, too");
+        assert_eq!(reach(&points, &[("a", 6)], "b"), (Some(2), "a".into()));
     }
 
     #[test]
     fn a_deleted_index_counts_as_complete_with_the_received_operations() {
-        let moments = [moment(1, &[("a", 1), ("b", 7)]), moment(2, &[("a", 5)])];
-        assert_eq!(reach(&moments, &[("a", 1), ("b", 2)], ""), (Some(1), "a".into()));
+        let points = [point(1, &[("a", 1), ("b", 7)]), point(2, &[("a", 5)])];
+        assert_eq!(reach(&points, &[("a", 1), ("b", 2)], ""), (Some(1), "a".into()));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Equal checkpoints are not enough: an index that the leader has just created, or an alias that it has just moved, must be here too.
 
-use super::leader_calls::{self, LeaderMoment};
+use super::leader_calls::{self, LeaderPoint};
 use super::leader_takes_part;
 use futures::StreamExt as _;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use tandem_state::groups::{Group, IndexPosition};
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 /// The same for the listing of a leader that takes no part in groups.
 const LISTING_LIMIT: Duration = Duration::from_secs(2);
-/// The maximum attempts of the request for a moment. Taking a moment may fail although the leader is up.
+/// The maximum attempts of the request for a moment. Taking a consistent point may fail although the leader is up.
 const ATTEMPTS: usize = 5;
 /// How many members are polled concurrently.
 const AT_ONCE: usize = 64;
@@ -45,7 +45,7 @@ pub(super) async fn drain(
         let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
         let round = Round { services, context, state: &state, group, only, drain };
         let observed = match &mut leader {
-            Leader::Asked(asked) => against_moment(round, asked).await,
+            Leader::Asked(asked) => against_point(round, asked).await,
             Leader::Listed(listed) => against_listing(round, listed).await,
         };
         let Some(Observed { members, unfollowed, is_behind }) = observed else { continue };
@@ -65,7 +65,7 @@ enum Leader {
 
 #[derive(Default)]
 struct Asked {
-    moment: Option<LeaderMoment>,
+    point: Option<LeaderPoint>,
     attempts: usize,
     /// Whether the group has taken the leader's metadata during the drain.
     is_taken: bool,
@@ -98,30 +98,30 @@ struct Observed {
 
 /// Observes the members and their metadata. Returns `None` if it has tried to take the metadata, because there may be new members then.
 #[tandem_common::boxed]
-async fn against_moment(round: Round<'_>, asked: &mut Asked) -> Option<Observed> {
+async fn against_point(round: Round<'_>, asked: &mut Asked) -> Option<Observed> {
     let Round { services, context, state, group, only, drain } = round;
     let follows_whole = only.is_empty() && !group.is_paused();
-    let wants_moment = asked.moment.is_none() && asked.attempts < ATTEMPTS && follows_whole;
-    let request = async { if wants_moment { Some(leader_calls::take_moment(services, state, group, ASK_LIMIT).await) } else { None } };
+    let wants_point = asked.point.is_none() && asked.attempts < ATTEMPTS && follows_whole;
+    let request = async { if wants_point { Some(leader_calls::take_moment(services, state, group, ASK_LIMIT).await) } else { None } };
     let (members, response) = tokio::join!(observe_members(services, context, state, group, only), request);
     asked.attempts += 1;
     let is_heard = members.iter().any(|seen| seen.leader_answered);
     let is_silent = matches!(&response, Some(Err(error)) if error.is_unreachable_or_timeout()) && !is_heard;
-    if let Some(Ok(moment)) = response {
-        asked.moment = Some(moment);
+    if let Some(Ok(point)) = response {
+        asked.point = Some(point);
     }
-    let can_take = follows_whole && (asked.moment.is_some() || is_heard);
+    let can_take = follows_whole && (asked.point.is_some() || is_heard);
     if can_take && !asked.is_taken && !drain.left().is_zero() {
         let taken = clock::timeout(drain.left(), super::metadata::take_now(services, &group.name)).await;
         asked.is_taken =
             matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
         return None;
     }
-    let lacks_metadata = asked.moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(state, group, moment));
+    let lacks_metadata = asked.point.as_ref().map_or(wants_point && !is_silent, |point| !has_metadata(state, group, point));
     // Otherwise aliases would stay on an index that the leader has replaced.
     let is_replacing = can_take && !group.replacements.is_empty();
     let is_behind = lacks_metadata || is_replacing || members.iter().any(|seen| is_draining(state, seen));
-    let unfollowed = asked.moment.as_ref().map(|moment| unfollowed(state, group, moment)).unwrap_or_default();
+    let unfollowed = asked.point.as_ref().map(|point| unfollowed(state, group, point)).unwrap_or_default();
     Some(Observed { members, unfollowed, is_behind })
 }
 
@@ -166,8 +166,8 @@ pub(super) async fn unknown_while_paused(services: &CcrServices, name: &str) -> 
     let state = services.cluster.state();
     let is_asked = |group: &&Arc<Group>| group.is_paused() && leader_takes_part(services, group);
     let Some(group) = state.groups.get(name).filter(is_asked) else { return Vec::new() };
-    let Ok(moment) = leader_calls::take_moment(services, &state, group, ASK_LIMIT).await else { return Vec::new() };
-    without_member(&state, group, &moment)
+    let Ok(point) = leader_calls::take_moment(services, &state, group, ASK_LIMIT).await else { return Vec::new() };
+    without_member(&state, group, &point)
 }
 
 /// Waits for the unfinished copies of a group whose leader is up, and fails as [`refuse_fallback`] after `limit`.
@@ -203,29 +203,29 @@ async fn observe_members(services: &CcrServices, context: &Context, state: &Clus
     join_in_batches(AT_ONCE, members.iter().map(|(name, _)| observe(services, context, name))).await
 }
 
-/// Whether the group has all indices, settings and aliases of a moment, ignoring indices that cannot be followed.
-fn has_metadata(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
+/// Whether the group has all indices, settings and aliases of a consistent point, ignoring indices that cannot be followed.
+fn has_metadata(state: &ClusterState, group: &Group, point: &LeaderPoint) -> bool {
     let members = state.followers_of(group);
     let has = |(leader, position): (&IndexUuid, &IndexPosition)| {
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else { return true };
         let is_whole = state.indices.get(*name).is_some_and(|index| is_copied(entry, index));
         !entry.is_running() || (is_whole && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
     };
-    moment.indices.iter().all(has)
+    point.indices.iter().all(has)
 }
 
-/// Returns the leader indices of a moment that no member follows. Pure.
-fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
+/// Returns the leader indices of a consistent point that no member follows. Pure.
+fn unfollowed(state: &ClusterState, group: &Group, point: &LeaderPoint) -> Vec<String> {
     let members = state.followers_of(group);
     if group.takes_metadata() {
         return group.follow_errors().keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
     }
     // Nothing has been taken from this leader yet.
-    without_member(state, group, moment)
+    without_member(state, group, point)
 }
 
-fn without_member(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
+fn without_member(state: &ClusterState, group: &Group, point: &LeaderPoint) -> Vec<String> {
     let members = state.followers_of(group);
     let is_followed = |leader: &IndexUuid| group.has_promoted(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
-    moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, position)| position.name.clone()).collect()
+    point.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, position)| position.name.clone()).collect()
 }

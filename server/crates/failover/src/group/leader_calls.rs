@@ -16,14 +16,14 @@ use tandem_state::{ClusterState, IndexMetadata, LeaderVersions};
 /// The timeout of a call that may commit a command in the leader cluster.
 const TELL_LIMIT: Duration = Duration::from_secs(10);
 
-/// A moment as the leader returned it.
+/// A consistent point as the leader returned it.
 #[derive(Debug, Default)]
-pub(crate) struct LeaderMoment {
+pub(crate) struct LeaderPoint {
     pub(crate) at_millis: i64,
     /// How long ago the cluster that leads the indices was last known to be at this moment.
     pub(super) age: Duration,
     pub(crate) indices: BTreeMap<IndexUuid, IndexPosition>,
-    /// The index metadata that differs from the newest recorded moment. Present only if the group may hold operations back.
+    /// The index metadata that differs from the newest recorded consistent point. Present only if the group may hold operations back.
     pub(super) metadata: Vec<Arc<IndexMetadata>>,
     /// The indices that this cluster knows and that no longer exist.
     pub(super) deleted: Vec<IndexUuid>,
@@ -37,7 +37,7 @@ pub(crate) async fn tell(services: &CcrServices, context: &Context, group: &Grou
 }
 
 /// Asks the leader for a moment of a group of `state`.
-pub(crate) async fn take_moment(services: &CcrServices, state: &ClusterState, group: &Group, limit: Duration) -> Result<LeaderMoment> {
+pub(crate) async fn take_moment(services: &CcrServices, state: &ClusterState, group: &Group, limit: Duration) -> Result<LeaderPoint> {
     let request = wire::TakeMomentRequest {
         with_metadata: group.may_hold_back(),
         known: known(state, group),
@@ -85,10 +85,10 @@ fn request(state: &ClusterState, group: &Group, purpose: Purpose) -> Result<wire
     Ok(wire::TakeMomentRequest { group: json, role, purpose: purpose.into(), feature_level: state.feature_level, ..Default::default() })
 }
 
-/// Lists the leader indices of the members and of the newest moment, the latter with their versions.
+/// Lists the leader indices of the members and of the newest consistent point, the latter with their versions.
 fn known(state: &ClusterState, group: &Group) -> Vec<wire::KnownIndex> {
     let followed = state.followers_of(group).into_iter().map(|(_, entry)| (&entry.leader_uuid, (LeaderVersions::default(), 0)));
-    let noted = group.moments.newest().into_iter().flat_map(|moment| &moment.indices);
+    let noted = group.points.newest().into_iter().flat_map(|point| &point.indices);
     let all: BTreeMap<_, _> = followed.chain(noted.map(|(uuid, position)| (uuid, (position.versions, position.mapping_version)))).collect();
     let known = all.into_iter().map(|(uuid, (versions, mapping_version))| wire::KnownIndex {
         uuid: uuid.to_string(),
@@ -99,16 +99,16 @@ fn known(state: &ClusterState, group: &Group) -> Vec<wire::KnownIndex> {
     known.collect()
 }
 
-fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderMoment> {
-    let mut moment = LeaderMoment {
+fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderPoint> {
+    let mut point = LeaderPoint {
         at_millis: response.at_millis,
         age: Duration::from_millis(response.age_millis),
         deleted: response.deleted.into_iter().map(IndexUuid).collect(),
-        ..LeaderMoment::default()
+        ..LeaderPoint::default()
     };
     for index in response.indices {
         if !index.metadata.is_empty() {
-            moment.metadata.push(Arc::new(tandem_following::leader::read_metadata_at(&index.metadata, level)?));
+            point.metadata.push(Arc::new(tandem_following::leader::read_metadata_at(&index.metadata, level)?));
         }
         let position = IndexPosition {
             name: index.name,
@@ -117,7 +117,7 @@ fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderMoment> 
             mapping_version: index.mapping_version,
             write_aliases: index.write_aliases,
         };
-        moment.indices.insert(IndexUuid(index.uuid), position);
+        point.indices.insert(IndexUuid(index.uuid), position);
     }
-    Ok(moment)
+    Ok(point)
 }

@@ -1,8 +1,8 @@
-//! Replication groups: indices that are followed, paused, verified and promoted as one, and their moments.
+//! Replication groups: indices that are followed, paused, verified and promoted as one, and their consistent points.
 //!
-//! The follower's cluster manager runs one task per group (`moment_task`), which asks the leader for a moment once a second and advances
+//! The follower's cluster manager runs one task per group (`point_task`), which asks the leader for a moment once a second and advances
 //! the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all primaries
-//! (`take`), or passes on a moment from its own leader. A second task takes the leader's `metadata`, new indices included.
+//! (`take`), or passes on a consistent point from its own leader. A second task takes the leader's `metadata`, new indices included.
 
 pub(crate) mod activity;
 pub(crate) mod alone_after;
@@ -13,8 +13,8 @@ pub mod force_merge;
 pub(crate) mod late_writes;
 pub(crate) mod leader_calls;
 pub(crate) mod metadata;
-mod moment_task;
 pub(crate) mod node_condition;
+mod point_task;
 pub(crate) mod progress;
 pub mod promote;
 mod rejoin;
@@ -28,11 +28,11 @@ mod verbs;
 pub use alone_after::set_alone_after;
 pub use metadata::answer_watch_group;
 pub(crate) use metadata::removals;
-pub use progress::{GroupProgress, moment_ages};
+pub use progress::{GroupProgress, point_ages};
 pub(crate) use promote::open;
 pub use promote::{GroupPromotion, PromotedGroup};
 pub(crate) use rejoin::{follow_again, try_following};
-pub use serve::answer_take_moment;
+pub use serve::answer_take_point;
 pub(crate) use take::checkpoints;
 pub use verbs::{pause, resume, verifiable_members};
 
@@ -57,15 +57,15 @@ pub struct GroupMemory {
     /// The holds on this node's primaries.
     holds: take::Holds,
     /// The observations of each group's task, by group. Only the cluster manager runs these tasks.
-    watched: Mutex<BTreeMap<String, moment_task::Watched>>,
+    watched: Mutex<BTreeMap<String, point_task::Watched>>,
 }
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
-    moment_task::start(services);
+    point_task::start(services);
 }
 
-/// Whether the leader of a group serves its moments and its metadata. Otherwise the group's rule starts the members.
+/// Whether the leader of a group serves its consistent points and its metadata. Otherwise the group's rule starts the members.
 pub(crate) fn leader_takes_part(services: &CcrServices, group: &Group) -> bool {
     services.source(&group.rule.leader_alias).takes_part_in_groups()
 }

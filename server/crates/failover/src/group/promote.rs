@@ -1,5 +1,5 @@
 //! Promotes a group: one command makes all its members writable. They keep all received operations or, under a delay, go back to a retained
-//! moment.
+//! consistent point.
 
 use super::drain::{await_replacements, drain, refuse_fallback, unknown_while_paused};
 use super::{progress, require_whole, submit};
@@ -71,7 +71,7 @@ pub struct PromotedGroup {
     pub indices: Vec<Promoted>,
     /// The indices of the group that were not promoted, each with the reason.
     pub not_promoted: Vec<(String, &'static str)>,
-    /// What is discarded by going back to an earlier moment.
+    /// What is discarded by going back to an earlier consistent point.
     pub way_back: Option<delay::Plan>,
 }
 
@@ -104,7 +104,7 @@ pub(crate) async fn prepare(
     request: &GroupPromotion,
 ) -> Result<()> {
     plan(services, context, name, request).await?;
-    if request.target.is_none() && !request.drain_timeout.is_zero() && state.seat(name).is_some() {
+    if request.target.is_none() && !request.drain_timeout.is_zero() && state.candidacy(name).is_some() {
         await_replacements(services, context, name, request.drain_timeout).await?;
     }
     Ok(())
@@ -118,8 +118,9 @@ pub(crate) async fn prepare(
 pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, last_renewal: Option<Instant>) -> Result<()> {
     let state = services.cluster.state();
     // Without `max_loss`, only an heir is elected.
-    let may_lack_writes =
-        state.seat(name).is_some_and(|seat| seat.record().phase == Phase::Taken && !seat.record().terms.max_loss.is_zero());
+    let may_lack_writes = state
+        .candidacy(name)
+        .is_some_and(|candidacy| candidacy.record().phase == Phase::Taken && !candidacy.record().terms.max_loss.is_zero());
     if may_lack_writes {
         late_writes::note(services, Group::rule_name(name), late_writes::within_max_loss(state.followed_group(name)?)).await;
     }
@@ -174,7 +175,8 @@ pub(crate) async fn drain_and_open(
         (plan(services, context, name, request).await?, None)
     } else {
         // Only a leader that has lost a vote is known to have stopped before the drain.
-        let is_stopped = !request.accept_two_leaders && services.cluster.state().seat(name).is_some_and(|seat| seat.is_holder());
+        let is_stopped =
+            !request.accept_two_leaders && services.cluster.state().candidacy(name).is_some_and(|candidacy| candidacy.is_holder());
         let state = services.cluster.state();
         let has_all = |index: &Promoted| {
             let caught_up = index.shards.iter().filter(|shard| shard.missing() == 0).count();

@@ -1,7 +1,7 @@
 //! The requests about replication groups that a node handles.
 
 use super::progress::GroupProgress;
-use super::{common, moment_task, take};
+use super::{common, point_task, take};
 use crate::group::GroupMemory;
 use std::collections::BTreeMap;
 use tandem_common::{PrimaryTerm, SeqNo};
@@ -11,7 +11,7 @@ use tandem_indices::ShardKey;
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// The global checkpoint and the primary term of primaries, in their order. `hold` is the id of the moment for which to hold them.
+    /// The global checkpoint and the primary term of primaries, in their order. `hold` is the id of the consistent point for which to hold them.
     GetCheckpoints { shards: Vec<ShardKey>, hold: Option<u64> } -> Vec<(SeqNo, PrimaryTerm)>, "Group/Places" => "Group/Places" {
         services.indices.commit_early_writes(shards.clone(), context.remaining()).await?;
         take::checkpoints_here(services, &shards, hold)
@@ -26,5 +26,5 @@ tandem_action::requests! {
         Ok(common::confirmed_here(services, &shards))
     }
     /// The progress of each group, as the cluster manager has observed it.
-    GetProgress -> BTreeMap<String, GroupProgress>, "Group/Progress" => "Group/Progress" { Ok(moment_task::progress_here(services)) }
+    GetProgress -> BTreeMap<String, GroupProgress>, "Group/Progress" => "Group/Progress" { Ok(point_task::progress_here(services)) }
 }

@@ -1,4 +1,4 @@
-//! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
+//! Serves `Region.TakeMoment` in the leader cluster: consistent points, and the announcement of a group by its follower.
 
 use super::{alone_after, publish, submit, take};
 use crate::group::{activity, standby, synchronous};
@@ -26,9 +26,9 @@ const ADOPT_LIMIT: Duration = Duration::from_secs(7);
 /// Serves a request of a follower cluster.
 ///
 /// # Errors
-/// The caller may not follow, or may not hold writes; the group conflicts with one of this cluster; no moment could be taken.
+/// The caller may not follow, or may not hold writes; the group conflicts with one of this cluster; no consistent point could be taken.
 #[tandem_common::boxed]
-pub async fn answer_take_moment(
+pub async fn answer_take_point(
     services: &CcrServices,
     context: &Context,
     request: wire::TakeMomentRequest,
@@ -57,7 +57,7 @@ pub async fn answer_take_moment(
             to_bytes(&FollowRule { templates: own.rule.templates.clone(), kept: own.rule.kept.clone(), ..FollowRule::default() })?;
     }
     match Purpose::try_from(request.purpose).map_err(|_| Error::illegal_argument("the purpose of the call is unknown"))? {
-        Purpose::Moment => Asked::new(&group, &follower, &request).moment(services, &state, &mut response).await?,
+        Purpose::Moment => Asked::new(&group, &follower, &request).point(services, &state, &mut response).await?,
         Purpose::Activity => {
             // The writes are counted after the quorum read, so both were unchanged at the time of that read.
             let current = services.cluster.read_index(&take::context()).await?;
@@ -92,12 +92,12 @@ pub async fn answer_take_moment(
     Ok(response)
 }
 
-/// Whether a moment can become outdated although nothing happens here: it is relayed from upstream, or the caller is a third cluster and
+/// Whether a consistent point can become outdated although nothing happens here: it is relayed from upstream, or the caller is a third cluster and
 /// the other contender may hold the lead.
 fn ages_while_idle(cluster: &ClusterService, state: &ClusterState, group: &Group) -> bool {
-    let mut seats = state.leads.groups.keys().filter_map(|name| state.seat(name));
+    let mut candidacies = state.leads.groups.keys().filter_map(|name| state.candidacy(name));
     state.replications.keys().any(|name| group.covers_name(name))
-        || seats.any(|seat| seat.other() != group.peer.uuid && cluster.lead_left(seat).is_err())
+        || candidacies.any(|candidacy| candidacy.other() != group.peer.uuid && cluster.lead_left(candidacy).is_err())
 }
 
 /// Whether this cluster follows the group of a request from the cluster that has sent it.
@@ -163,12 +163,12 @@ impl<'a> Asked<'a> {
         Self { group, follower, with_metadata: request.with_metadata, feature_level: request.feature_level, known: known.collect() }
     }
 
-    async fn moment(&self, services: &CcrServices, state: &ClusterState, response: &mut wire::TakeMomentResponse) -> Result<()> {
+    async fn point(&self, services: &CcrServices, state: &ClusterState, response: &mut wire::TakeMomentResponse) -> Result<()> {
         let indices = self.indices(state)?;
         let current = if let Some(upstream) = upstream(state, &indices)? {
             // Read the current state: a stale one could wrongly report an index as deleted.
             let current = services.cluster.read_index(&take::context()).await?;
-            self.relay_upstream_moment(&current, upstream, response)?;
+            self.relay_upstream_point(&current, upstream, response)?;
             response.age_millis = super::progress::age_millis(services, &upstream.name, response.at_millis).await;
             current
         } else {
@@ -189,23 +189,23 @@ impl<'a> Asked<'a> {
         visible_indices(state, self.group, self.follower, &|index| self.known.contains_key(index.uuid.as_str()))
     }
 
-    /// Refuses a moment to a third cluster while this one does not hold the lead: the other contender may be acknowledging writes that the
-    /// moment lacks. That contender itself needs moments while the lead is handed over.
+    /// Refuses a consistent point to a third cluster while this one does not hold the lead: the other contender may be acknowledging writes that the
+    /// consistent point lacks. That contender itself needs consistent points while the lead is handed over.
     fn require_lead(&self, services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<()> {
-        let is_third = |name: &&str| state.lead_over(name).is_some_and(|seat| seat.other() != self.group.peer.uuid);
+        let is_third = |name: &&str| state.lead_over(name).is_some_and(|candidacy| candidacy.other() != self.group.peer.uuid);
         indices.iter().map(|index| index.name.as_str()).filter(is_third).try_for_each(|name| services.cluster.check_still_holds_lead(name))
     }
 
-    /// Responds with the newest moment of `upstream` that this cluster has applied. Its sequence numbers are also valid in this cluster.
-    fn relay_upstream_moment(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
+    /// Responds with the newest consistent point of `upstream` that this cluster has applied. Its sequence numbers are also valid in this cluster.
+    fn relay_upstream_point(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
         let upstream = state.followed_group(&upstream.name)?;
-        let moment = if upstream.may_hold_back() { upstream.moments.released() } else { upstream.moments.common() };
+        let point = if upstream.may_hold_back() { upstream.points.released() } else { upstream.points.common() };
         let none =
             || Error::ShardNotReady { reason: format!("replication group [{}] of the leader has no consistent point yet", upstream.name) };
-        let moment = moment.ok_or_else(none)?;
-        response.at_millis = moment.at_millis;
+        let point = point.ok_or_else(none)?;
+        response.at_millis = point.at_millis;
         for index in self.indices(state)? {
-            match state.replications.get(&index.name).and_then(|entry| moment.indices.get(&entry.leader_uuid)) {
+            match state.replications.get(&index.name).and_then(|entry| point.indices.get(&entry.leader_uuid)) {
                 Some(position) => {
                     response.indices.push(self.entry(index, &position.checkpoints, Some(position.write_aliases.as_slice()))?)
                 }
@@ -242,7 +242,7 @@ impl<'a> Asked<'a> {
 /// their replication is running. Pure.
 ///
 /// # Errors
-/// The indices have no common moments: their shards replicate independently, or they have different leaders.
+/// The indices have no common consistent points: their shards replicate independently, or they have different leaders.
 fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Option<&'s Group>> {
     let mut sources = Vec::new();
     for index in indices {

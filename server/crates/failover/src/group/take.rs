@@ -1,6 +1,6 @@
-//! Takes a moment in the cluster that leads its indices.
+//! Takes a consistent point in the cluster that leads its indices.
 //!
-//! Every primary holds (freezes) its global checkpoint. When all have responded, the cluster state is read linearizably. The moment is
+//! Every primary holds (freezes) its global checkpoint. When all have responded, the cluster state is read linearizably. The consistent point is
 //! valid if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then
 //! there was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
 
@@ -19,11 +19,11 @@ use tandem_shard::{CheckpointHold, HOLD_MAX};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 const ACTION: Action = Action("internal:replication/moment");
-/// The time from the first request within which a moment must be complete. It is below [`HOLD_MAX`] by a margin for clock drift.
+/// The time from the first request within which a consistent point must be complete. It is below [`HOLD_MAX`] by a margin for clock drift.
 const WINDOW: Duration = Duration::from_millis(45);
 /// The timeout of the requests to other nodes. It is longer than the window, because a quiet group needs no holds.
 const ASK_LIMIT: Duration = Duration::from_secs(2);
-/// The most moments for which a node holds checkpoints at once.
+/// The most consistent points for which a node holds checkpoints at once.
 const HOLDS_MAX: usize = 256;
 
 /// The held checkpoint and the primary term of each shard.
@@ -32,7 +32,7 @@ type Held = BTreeMap<ShardKey, (SeqNo, PrimaryTerm)>;
 /// Shards by the node of their primary.
 type Primaries = BTreeMap<NodeId, Vec<ShardKey>>;
 
-/// The holds on a node's primaries, by the id of their moment.
+/// The holds on a node's primaries, by the id of their consistent point.
 #[derive(Default)]
 pub(super) struct Holds(Mutex<BTreeMap<u64, Vec<CheckpointHold>>>);
 
@@ -46,14 +46,14 @@ impl Holds {
 
 /// The result of holding the primaries.
 pub(super) struct Taken {
-    /// The cluster state of the moment.
+    /// The cluster state of the consistent point.
     pub(super) state: Arc<ClusterState>,
     /// The wall clock time while all checkpoints were held.
     pub(super) at_millis: i64,
     held: Held,
 }
 
-/// The context of the requests within the cluster that a moment needs.
+/// The context of the requests within the cluster that a consistent point needs.
 pub(super) fn context() -> Context {
     Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT)
 }
@@ -106,7 +106,7 @@ pub(crate) async fn checkpoints(
     Ok(read.into_iter().map(|(shard, (checkpoint, _))| (shard, checkpoint)).collect())
 }
 
-/// Reads the checkpoints of all primaries. With the id of a moment, they are held.
+/// Reads the checkpoints of all primaries. With the id of a consistent point, they are held.
 async fn ask_all(services: &CcrServices, context: &Context, by_node: &Primaries, hold: Option<u64>) -> Result<Held> {
     let asked = by_node.iter().map(|(node, shards)| ask_one(services, context, node, shards, hold));
     Ok(futures::future::try_join_all(asked).await?.into_iter().flatten().collect())
@@ -143,7 +143,7 @@ fn primaries(state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Pr
 }
 
 impl Taken {
-    /// Returns the held checkpoints of an index in the moment's cluster state; none if the index is closed.
+    /// Returns the held checkpoints of an index in the consistent point's cluster state; none if the index is closed.
     ///
     /// # Errors
     /// A shard has a primary that was not held, which may have acknowledged writes meanwhile.
@@ -160,7 +160,7 @@ impl Taken {
     }
 }
 
-/// Returns the global checkpoints of primaries on this node. Given the id of a moment, holds them until they are released or [`HOLD_MAX`]
+/// Returns the global checkpoints of primaries on this node. Given the id of a consistent point, holds them until they are released or [`HOLD_MAX`]
 /// expires.
 pub(super) fn checkpoints_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
     if services.memory::<GroupMemory>().holds.0.lock().len() >= HOLDS_MAX {
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_counts_only_if_every_started_shard_was_held_under_its_current_term() {
+    fn a_point_counts_only_if_every_started_shard_was_held_under_its_current_term() {
         let mut index = index("a", 2);
         let held = Held::from([((index.uuid.clone(), 0), (SeqNo(7), PrimaryTerm(1)))]);
         let taken = Taken { state: Arc::default(), at_millis: 0, held };

@@ -15,7 +15,7 @@ const AT_ONCE: usize = 16;
 /// The longest reason for a pause, in bytes. Each member stores it.
 const REASON_BYTES_MAX: usize = 1_024;
 
-/// Pauses all members, and stops following new indices and taking moments. Works without the leader.
+/// Pauses all members, and stops following new indices and taking consistent points. Works without the leader.
 ///
 /// # Errors
 /// The group is unknown, led here, or paused already.
@@ -114,7 +114,7 @@ async fn plan_resume(
 }
 
 /// Returns the members to compare with their leaders. Each shard is compared at its own checkpoint: with equal translogs, that proves
-/// equality at every moment.
+/// equality at every consistent point.
 ///
 /// # Errors
 /// The group is unknown, led here, paused, or delayed.

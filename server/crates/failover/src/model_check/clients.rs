@@ -15,7 +15,7 @@ use tandem_state::{IndexMetadata, IndexOrigin, IndexState};
 impl World {
     pub(super) fn has_lease_for(&self, site: Site, name: &str) -> bool {
         self.sites[site].check_not_replaced(name).is_ok()
-            && self.sites[site].lead_over(name).is_none_or(|seat| may_serve(seat, self.held_lease(site), clock::now()).is_ok())
+            && self.sites[site].lead_over(name).is_none_or(|candidacy| may_serve(candidacy, self.held_lease(site), clock::now()).is_ok())
     }
 
     pub(super) fn write_everywhere(&mut self) {
@@ -51,10 +51,10 @@ impl World {
         let mut documents = self.documents_in(uuid);
         documents.insert(self.writes);
         self.documents.extend(copies.into_iter().map(|copy| (copy, documents.clone())));
-        while let Some(seat) = self.sites[site].lead_over(&index.name)
-            && may_acknowledge(seat, self.held_lease(site), clock::now(), self.sites[site].is_follower_complete(index, &peer)).is_err()
+        while let Some(candidacy) = self.sites[site].lead_over(&index.name)
+            && may_acknowledge(candidacy, self.held_lease(site), clock::now(), self.sites[site].is_follower_complete(index, &peer)).is_err()
         {
-            seat.is_holder().then_some(())?;
+            candidacy.is_holder().then_some(())?;
             self.vote(site)?;
         }
         if self.sites[site].groups.get(GROUP).is_none_or(|group| !group.is_followed()) {

@@ -11,7 +11,7 @@ impl World {
         for site in 0..self.sites.len() {
             let Some(record) = self.record(site) else { continue };
             let order = PAIR.map(|peer| self.record(peer).map(|known| known.version().cmp(&record.version())));
-            (order, record.epoch, &record.holder, record.phase as u8, &record.heirs, record.terms.maintenance_until_millis)
+            (order, record.epoch, &record.holder, record.phase as u8, &record.in_sync, record.terms.maintenance_until_millis)
                 .hash(&mut hasher);
         }
         for site in PAIR {
@@ -28,10 +28,11 @@ impl World {
     fn hash_group(&self, site: Site, hasher: &mut DefaultHasher) {
         let state = &self.sites[site];
         (state.may_hold_writes("", ""), self.confirmations[site].is_some(), state.promotions.history.len()).hash(hasher);
-        if let Some(seat) = state.seat(GROUP) {
-            let lead = seat.lead;
-            let is_changing = lead.wanted.as_ref().is_some_and(|wanted| *wanted != seat.record().terms);
-            (seat.is_settled(), seat.other_may_be_heir(), lead.is_yielding, lead.is_claimed, lead.is_forced, is_changing).hash(hasher);
+        if let Some(candidacy) = state.candidacy(GROUP) {
+            let lead = candidacy.lead;
+            let is_changing = lead.wanted.as_ref().is_some_and(|wanted| *wanted != candidacy.record().terms);
+            (candidacy.is_settled(), candidacy.other_may_be_in_sync(), lead.is_yielding, lead.is_claimed, lead.is_forced, is_changing)
+                .hash(hasher);
         }
         let Some(group) = self.group(site) else { return };
         let fallback = group.options.alone_after;

@@ -17,7 +17,8 @@ use tandem_state::lead::Blocked;
 impl World {
     pub(super) fn observe(&self, site: Site) -> Observations<'static> {
         let state = &self.sites[site];
-        let lease = state.seat(GROUP).map_or(Err(Blocked::Opening), |seat| may_serve(seat, self.held_lease(site), clock::now()));
+        let lease =
+            state.candidacy(GROUP).map_or(Err(Blocked::Opening), |candidacy| may_serve(candidacy, self.held_lease(site), clock::now()));
         let mut seen = Observations::new(
             NOW_MILLIS,
             NodeLease { has_cluster_manager: true, leader_lease: lease.map(|_| Duration::from_secs(1)), is_cut_off_from_holder: false },
@@ -62,13 +63,13 @@ impl World {
 
     fn election_report(&self, site: Site) -> Option<Report> {
         let state = &self.sites[site];
-        let seat = state.seat(GROUP)?;
+        let candidacy = state.candidacy(GROUP)?;
         let standing =
-            Standing::of(seat, &from_state(state, GROUP, NOW_MILLIS, Situation { lag: Some(Duration::ZERO), ..Situation::default() }));
+            Standing::of(candidacy, &from_state(state, GROUP, NOW_MILLIS, Situation { lag: Some(Duration::ZERO), ..Situation::default() }));
         let mut report = Report { standing: Some(standing), ..Report::default() };
         for voter in 0..self.sites.len() {
             // Only without its leader does a follower wait for a new answer of the witness.
-            let is_outdated = voter == WITNESS && !self.is_linked() && self.record(voter)?.version() > seat.record().version();
+            let is_outdated = voter == WITNESS && !self.is_linked() && self.record(voter)?.version() > candidacy.record().version();
             report.voters.insert(identity(voter).uuid, (is_outdated || !self.reaches(site, voter)).then(|| "silent".to_owned()));
         }
         Some(report)

@@ -52,8 +52,12 @@ impl World {
     /// Runs the candidate of `site` until it has committed one change. A lease that it cannot renew expires.
     pub(super) fn vote(&mut self, site: Site) -> Option<()> {
         let before = (self.sites.each_ref().map(|state| state.version), self.leases);
-        let seat = self.sites[site].seat(GROUP)?;
-        if seat.is_holder() && seat.is_settled() && seat.record().phase == Phase::TakenByHand && self.followed_group(site).is_some() {
+        let candidacy = self.sites[site].candidacy(GROUP)?;
+        if candidacy.is_holder()
+            && candidacy.is_settled()
+            && candidacy.record().phase == Phase::TakenByHand
+            && self.followed_group(site).is_some()
+        {
             return self.promote(site, None);
         }
         let began = clock::now();
@@ -70,9 +74,9 @@ impl World {
         'round: for _ in 0..POLLS {
             now += Duration::from_secs(1);
             state.leads = Arc::clone(&self.sites[site].leads);
-            let Some(seat) = state.seat(GROUP) else { break };
-            let is_free = voters[site].is_free_for(seat.me, seat.record(), now);
-            for step in candidate.poll(seat, &Situation { is_free, ..situation }, now) {
+            let Some(candidacy) = state.candidacy(GROUP) else { break };
+            let is_free = voters[site].is_free_for(candidacy.me, candidacy.record(), now);
+            for step in candidate.poll(candidacy, &Situation { is_free, ..situation }, now) {
                 let change = match step {
                     Step::Send(request) => {
                         let reply = self.ask_voter(site, &mut voters, &request, now);
@@ -90,10 +94,10 @@ impl World {
             }
         }
         let is_unchanged = self.sites[site].version == before.0[site];
-        self.leases[site] = self.sites[site].seat(GROUP).filter(|seat| seat.is_holder()).and_then(|seat| {
-            let granted = candidate.lease(seat.record()).map(|lease| lease.epoch);
+        self.leases[site] = self.sites[site].candidacy(GROUP).filter(|candidacy| candidacy.is_holder()).and_then(|candidacy| {
+            let granted = candidate.lease(candidacy.record()).map(|lease| lease.epoch);
             // A round that has ended early has reached a quorum, or had no need to.
-            if is_unchanged && !seat.needs_no_grants() { granted } else { Some(seat.record().epoch) }
+            if is_unchanged && !candidacy.needs_no_grants() { granted } else { Some(candidacy.record().epoch) }
         });
         ((self.sites.each_ref().map(|state| state.version), self.leases) != before).then_some(())
     }

@@ -23,7 +23,7 @@ use tandem_protection::labels::ClusterLabels;
 use tandem_protection::problems::rejoin_command;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
-use tandem_state::lead::Seat;
+use tandem_state::lead::Candidacy;
 use tandem_state::operations::{Kind, Outcome};
 
 /// How long a failover takes writes from a leader that answers.
@@ -108,10 +108,10 @@ async fn without_following(services: &CcrServices, state: &ClusterState, group: 
 
     if group.is_replaced() {
         return not_following();
-    } else if let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) {
-        if let Err(blocked) = services.cluster.lead_left(seat) {
-            let mut reason = seat.explain(blocked);
-            if !seat.is_holder() {
+    } else if let Some(candidacy) = state.candidacy(&group.name).filter(|candidacy| candidacy.record().is_automatic()) {
+        if let Err(blocked) = services.cluster.lead_left(candidacy) {
+            let mut reason = candidacy.explain(blocked);
+            if !candidacy.is_holder() {
                 reason = format!("{reason}. {}", advice_without_successor(&here, &group.peer.name));
             }
             return Err(Error::UnavailableShards { reason });
@@ -254,7 +254,7 @@ async fn await_switchover(services: &CcrServices, context: &Context, group: &Gro
     let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
     let has_lease = || election::leader(services, context, &group.name, None).refusal.is_none();
     // A takeover ends the operation before the voters have granted the first lease.
-    let has_taken_over = state.followed_group(&group.name).is_err() && state.seat(&group.name).is_some_and(Seat::is_holder);
+    let has_taken_over = state.followed_group(&group.name).is_err() && state.candidacy(&group.name).is_some_and(Candidacy::is_holder);
     let is_ended_by_takeover = has_taken_over && matches!(operation.outcome, Some(Outcome::Failed(_)));
     let leads = has_lease() || (is_ended_by_takeover && wait_until(LEASE_POLL_INTERVAL, FIRST_LEASE_TIMEOUT, has_lease).await);
     let outcome = match &operation.outcome {

@@ -23,7 +23,7 @@ const LEARN_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) async fn change(services: &CcrServices, context: &Context, duration: Option<Duration>, mode: RunMode) -> Result<PairOperation> {
     let state = current_state(services, context).await?;
     let group = permitted_group(services, context, &state)?;
-    if state.seat(&group.name).is_none_or(|seat| seat.is_holder()) {
+    if state.candidacy(&group.name).is_none_or(|candidacy| candidacy.is_holder()) {
         return change_here(services, context, duration, mode).await;
     }
     let leader = ReachedPeer::connect(services, &group.peer).await.map_err(|error| {
@@ -59,23 +59,23 @@ pub(super) async fn change_here(
     }
     let state = services.cluster.state();
     let group = permitted_group(services, context, &state)?;
-    let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) else {
+    let Some(candidacy) = state.candidacy(&group.name).filter(|candidacy| candidacy.record().is_automatic()) else {
         return Ok(PairOperation::new(
             PairOperationState::Done,
             "The pair has no automatic failover, so it needs no maintenance window.".into(),
         ));
     };
-    if let Err(blocked) = seat.open_epoch() {
-        return Err(Error::UnavailableShards { reason: format!("the maintenance window was not changed: {}", seat.explain(blocked)) });
+    if let Err(blocked) = candidacy.open_epoch() {
+        return Err(Error::UnavailableShards { reason: format!("the maintenance window was not changed: {}", candidacy.explain(blocked)) });
     }
     if duration.is_some() {
-        election::maintenance::check_voters(services, context, seat).await?;
+        election::maintenance::check_voters(services, context, candidacy).await?;
     }
     let until_millis = duration.map(|duration| clock::wall_millis() + duration.as_millis() as i64);
     let until = until_millis.map(iso_time);
     let effect = until.as_ref().map_or_else(|| "on".to_owned(), |until| format!("suspended until {until}; replication and fencing go on"));
     if mode == RunMode::Apply {
-        election::maintenance::store(services, context, seat, until_millis).await?;
+        election::maintenance::store(services, context, candidacy, until_millis).await?;
         return Ok(PairOperation {
             maintenance_until: until,
             ..PairOperation::new(PairOperationState::Done, format!("Automatic failover is {effect}."))

@@ -74,7 +74,7 @@ impl Removal<'_> {
         let (leader, _) = self.names();
         let mut plan = PairOperation::new(Planned, summary);
         plan.warnings.push(format!("{leader} will have no standby."));
-        if self.state.standby_group().is_some_and(|group| self.state.seat(&group.name).is_some()) {
+        if self.state.standby_group().is_some_and(|group| self.state.candidacy(&group.name).is_some()) {
             plan.steps.push("Automatic failover is switched off.".to_owned());
         }
         plan
@@ -144,9 +144,10 @@ impl Removal<'_> {
 
     /// Takes only this cluster out of the pair. `why` says what keeps the other from taking part.
     async fn alone(mut self, why: &str) -> Result<PairOperation> {
-        let seat = self.state.standby_group().and_then(|group| self.state.seat(&group.name));
+        let candidacy = self.state.standby_group().and_then(|group| self.state.candidacy(&group.name));
         // A leader that has its lease can switch failover off with the vote of the witness.
-        let lacks_quorum = seat.is_some_and(|seat| self.services.cluster.lead_left(seat).is_err() || self.own.witness.is_none());
+        let lacks_quorum =
+            candidacy.is_some_and(|candidacy| self.services.cluster.lead_left(candidacy).is_err() || self.own.witness.is_none());
         self.own.record.is_forced |= lacks_quorum;
         let mut plan = self.plan_alone(why);
         if lacks_quorum && !self.request.accept_two_leaders {
@@ -165,8 +166,8 @@ impl Removal<'_> {
             )));
         }
         removal_steps::store(self.services, self.context, self.own.record.clone()).await?;
-        if let Some(seat) = seat {
-            election::switch_off(self.services, self.context, &seat.record().group, lacks_quorum)
+        if let Some(candidacy) = candidacy {
+            election::switch_off(self.services, self.context, &candidacy.record().group, lacks_quorum)
                 .await
                 .map_err(|error| interrupted(&error))?;
         }

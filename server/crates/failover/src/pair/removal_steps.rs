@@ -149,7 +149,8 @@ async fn commit(services: &CcrServices, context: &Context, command: RemovePair) 
 }
 
 async fn detach(services: &CcrServices, context: &Context, accepted: RemovalRequest) -> Result<()> {
-    let is_failover_off = |state: &ClusterState| state.standby_group().is_none_or(|group| state.seat(&group.name).is_none()).then_some(());
+    let is_failover_off =
+        |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none()).then_some(());
     services.cluster.wait_for(&context.within(APPLY_TIMEOUT), is_failover_off).await;
     let before = services.cluster.state();
     let Some(group) = before.standby_group() else { return Ok(()) };

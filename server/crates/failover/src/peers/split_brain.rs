@@ -119,6 +119,6 @@ async fn take(services: &CcrServices, peer: &Peer, report: Report) -> Result<()>
 
 /// Returns the groups with failover whose lead this node does not hold now.
 pub(crate) fn without_lead(services: &CcrServices, state: &ClusterState) -> BTreeSet<String> {
-    let is_without = |group: &&String| state.seat(group).is_some_and(|seat| services.cluster.lead_left(seat).is_err());
+    let is_without = |group: &&String| state.candidacy(group).is_some_and(|candidacy| services.cluster.lead_left(candidacy).is_err());
     state.leads.groups.keys().filter(is_without).cloned().collect()
 }

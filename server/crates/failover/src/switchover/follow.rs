@@ -44,11 +44,11 @@ pub(super) async fn start(services: &CcrServices, context: &Context, operation: 
 async fn put_group(services: &CcrServices, context: &Context, operation: &Operation, definition: &Definition) -> Result<Attempt> {
     let (state, name) = (services.cluster.state(), &definition.group.name);
     let is_followed = state.followed_group(name).is_ok();
-    if let Some(seat) = state.seat(name) {
-        if seat.is_holder() {
+    if let Some(candidacy) = state.candidacy(name) {
+        if candidacy.is_holder() {
             return Ok(Attempt::Waiting("this cluster has not heard yet that it has lost the leader lease".into()));
         }
-        if seat.record().terms.rejoin && seat.record().is_automatic() && !is_followed {
+        if candidacy.record().terms.rejoin && candidacy.record().is_automatic() && !is_followed {
             let failure = election::status(services, context, name).await.and_then(|status| status.report.failure);
             return Ok(Attempt::Waiting(failure.unwrap_or_else(|| "the group follows by itself".into())));
         }
@@ -93,7 +93,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
 pub(super) fn voters_keep_failover(state: &ClusterState, definition: &Definition) -> bool {
     let roles = &definition.group.rule.roles;
     let is_current = |record: &Record| record.is_automatic() && (roles.is_none() || *roles == record.terms.roles);
-    state.seat(&definition.group.name).is_some_and(|seat| is_current(seat.record()))
+    state.candidacy(&definition.group.name).is_some_and(|candidacy| is_current(candidacy.record()))
 }
 
 async fn start_indices(services: &CcrServices, context: &Context, operation: &Operation, indices: &Pairs) -> Result<()> {
@@ -191,8 +191,13 @@ pub(super) fn protect(cluster: &ClusterService, operation: &Operation) -> Result
     if let Some(index) = state.members_out_of_sync(group).first().filter(|_| group.options.synchronous) {
         return Ok(Attempt::Waiting(format!("the leader's writes do not wait for [{index}] yet")));
     }
-    Ok(match state.seat(&group.name).filter(|seat| group.options.synchronous && !seat.record().heirs.contains(seat.me)) {
-        Some(_) => Attempt::Waiting("this cluster is not an in-sync standby yet".into()),
-        None => Attempt::Done(None),
-    })
+    Ok(
+        match state
+            .candidacy(&group.name)
+            .filter(|candidacy| group.options.synchronous && !candidacy.record().in_sync.contains(candidacy.me))
+        {
+            Some(_) => Attempt::Waiting("this cluster is not an in-sync standby yet".into()),
+            None => Attempt::Done(None),
+        },
+    )
 }

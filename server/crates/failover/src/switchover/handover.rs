@@ -274,7 +274,9 @@ pub(super) async fn follow(services: &CcrServices, context: &Context, operation:
     if let Scope::Group(definition) = &operation.scope {
         let (state, name) = (services.cluster.state(), &definition.group.name);
         // With failover the votes decide who leads. They may have left the lead here, or given it back.
-        let holds_lead = state.seat(name).is_some_and(|seat| seat.record().is_automatic() && services.cluster.lead_left(seat).is_ok());
+        let holds_lead = state
+            .candidacy(name)
+            .is_some_and(|candidacy| candidacy.record().is_automatic() && services.cluster.lead_left(candidacy).is_ok());
         let is_back =
             state.groups.get(name).is_some_and(|group| !group.is_followed() && group.promotions > definition.group.promotions + 1);
         if is_back || (holds_lead && status.is_err() && waited >= operation.drain_timeout) {

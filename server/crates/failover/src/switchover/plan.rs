@@ -232,7 +232,7 @@ async fn find_group(
     let mut rejoin = rejoin_steps(&state.cluster_uuid, own, name, (&alias, &peer), &view)?;
     // An earlier rejoin may have failed after this cluster began to follow, and before the failover was on again.
     let is_unfinished = request.kind == Kind::Rejoin
-        && state.seat(name).is_none()
+        && state.candidacy(name).is_none()
         && view.definition.as_ref().is_some_and(|definition| definition.witness.is_some());
     if let Some(steps) = rejoin.as_mut().filter(|steps| steps.is_empty() && is_unfinished) {
         steps.push(Step::Follow);

@@ -75,7 +75,7 @@ pub(super) async fn remember(
     }
     let known = state.operations.definition(&caller.name, &group.name);
     // Until a rejoin has switched the failover on again, only the known definition has it.
-    let is_rejoining = known.is_some_and(|known| known.witness.is_some()) && state.seat(&group.name).is_none();
+    let is_rejoining = known.is_some_and(|known| known.witness.is_some()) && state.candidacy(&group.name).is_none();
     if known != Some(&definition) && !is_rejoining {
         submit(&services.cluster, OperationCommand::Remember(caller.name.clone(), definition)).await?;
     }
@@ -179,10 +179,11 @@ fn is_unbound_standby(group: &Group) -> bool {
 #[tandem_common::boxed]
 pub(crate) async fn replacement_blocker(services: &CcrServices, state: &ClusterState, group: &Group) -> Option<String> {
     let name = &group.name;
-    let is_lead_lost = state.seat(name).is_some_and(|seat| !seat.is_holder() || services.cluster.lead_left(seat).is_err());
+    let is_lead_lost =
+        state.candidacy(name).is_some_and(|candidacy| !candidacy.is_holder() || services.cluster.lead_left(candidacy).is_err());
     if group.is_followed() {
         Some("it follows that cluster; promote the group first".into())
-    } else if is_lead_lost && state.seat(name).is_some_and(|seat| state.enforces_lead(seat)) {
+    } else if is_lead_lost && state.candidacy(name).is_some_and(|candidacy| state.enforces_lead(candidacy)) {
         Some("it does not hold the leader lease, so that cluster may have taken over".to_owned())
     } else if synchronous::is_peer_connected(services, &Context::background(ACTION), group).await {
         Some("that cluster is following it".to_owned())
@@ -221,7 +222,7 @@ fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, O
 #[tandem_common::boxed]
 pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller: &Peer, name: &str) -> Result<()> {
     let lost = state.group(name)?.peer.clone();
-    if state.seat(name).is_some() {
+    if state.candidacy(name).is_some() {
         // The record names its contenders, so it ends here, and the caller begins a new one. That needs the witness, which refuses if
         // it has voted for the lost cluster. The definition keeps the failover meanwhile, in case the rejoin has to be repeated.
         if let Some(definition) = definition_for(state, caller, name).filter(|definition| definition.witness.is_some()) {

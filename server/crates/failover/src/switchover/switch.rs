@@ -227,9 +227,9 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
 /// The operation has no more to do.
 pub(super) fn end_without_leader(services: &CcrServices, operation: &Operation, waited: Duration) -> Result<()> {
     let state = services.cluster.state();
-    let Some(seat) = operation.scope.group().and_then(|group| state.seat(group)) else { return Ok(()) };
+    let Some(candidacy) = operation.scope.group().and_then(|group| state.candidacy(group)) else { return Ok(()) };
     let has_followed = operation.kind == Kind::Switchover || operation.has_done(Step::Follow);
-    if !has_followed || !is_promoted(&state, operation) || !seat.record().is_automatic() || !seat.is_holder() {
+    if !has_followed || !is_promoted(&state, operation) || !candidacy.record().is_automatic() || !candidacy.is_holder() {
         return Ok(());
     }
 
@@ -238,7 +238,9 @@ pub(super) fn end_without_leader(services: &CcrServices, operation: &Operation, 
         Some(Step::CatchUp | Step::Protect | Step::StopWrites | Step::Drain) => {
             Err(handover::given_up(format!("this cluster leads, but has taken over from [{former}] by a failover")))
         }
-        Some(Step::Reverse) if seat.record().terms.rejoin && waited >= REVERSE_TIMEOUT && is_peer_silent(services, seat, waited) => {
+        Some(Step::Reverse)
+            if candidacy.record().terms.rejoin && waited >= REVERSE_TIMEOUT && is_peer_silent(services, candidacy, waited) =>
+        {
             Err(handover::given_up(format!("this cluster leads, but [{former}] does not answer. It follows by itself when it is back")))
         }
         _ => Ok(()),

@@ -62,7 +62,7 @@ pub trait Source: Sync {
     /// Whether this source has started a replication.
     fn serves_follower(&self, entry: &ReplicationEntry) -> bool;
 
-    /// Whether the leader takes part in groups: it is told of them, and serves their moments and their metadata.
+    /// Whether the leader takes part in groups: it is told of them, and serves their consistent points and their metadata.
     fn takes_part_in_groups(&self) -> bool {
         false
     }

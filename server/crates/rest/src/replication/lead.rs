@@ -173,7 +173,7 @@ enum FailoverStatusJson {
 pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
     let (record, report) = (&*status.record, &status.report);
     LeadJson {
-        record: record_json(record, status.heirs.iter()),
+        record: record_json(record, status.in_sync.iter()),
         state: LeadershipState::from_word(status.state).unwrap_or(LeadershipState::Unknown),
         lease_seconds_left: status.lease_left.as_millis() as f64 / 1000.0,
         voters: record.voters().map(|voter| contacted_voter_json(record, report, voter)).collect(),
@@ -186,14 +186,14 @@ pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
     }
 }
 
-fn record_json(record: &Record, heirs: impl Iterator<Item = impl AsRef<str>>) -> RecordJson {
-    let mut heirs: Vec<String> = heirs.map(|heir| record.name_of(heir.as_ref()).to_owned()).collect();
-    heirs.sort();
+fn record_json(record: &Record, in_sync: impl Iterator<Item = impl AsRef<str>>) -> RecordJson {
+    let mut in_sync: Vec<String> = in_sync.map(|uuid| record.name_of(uuid.as_ref()).to_owned()).collect();
+    in_sync.sort();
     RecordJson {
         mode: record.terms.mode.as_str().to_owned(),
         leader: record.name_of(&record.holder).to_owned(),
         epoch: record.epoch,
-        heirs,
+        heirs: in_sync,
         lease: time_text(record.terms.lease),
         max_loss: time_text(record.terms.max_loss),
         rejoin: record.terms.rejoin,

@@ -81,7 +81,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     text.synchronous(&kept);
     text.rules(&rules);
     text.pushes(&pushes);
-    let ages = tandem_failover::group::moment_ages(services, context).await;
+    let ages = tandem_failover::group::point_ages(services, context).await;
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
     text.leads(services).await;
@@ -120,7 +120,7 @@ impl Text {
             let values = [
                 u64::from(!status.lease_left.is_zero()),
                 status.record.epoch,
-                status.heirs.len() as u64,
+                status.in_sync.len() as u64,
                 u64::from(election::is_ready(&state, group)),
             ];
             groups.push((labels(&[("group", &group.name)]), values));

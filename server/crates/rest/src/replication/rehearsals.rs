@@ -134,8 +134,8 @@ fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
 }
 
 fn branch_json(contents: &Contents) -> BranchJson {
-    let Contents { moment_millis, indices, shards, left_out, left_out_count } = contents.clone();
-    BranchJson { moment_at: iso_time(moment_millis), indices, shards, left_out, left_out_count }
+    let Contents { point_millis, indices, shards, left_out, left_out_count } = contents.clone();
+    BranchJson { moment_at: iso_time(point_millis), indices, shards, left_out, left_out_count }
 }
 
 /// The problems were found with the node's own permissions, so they may name anything in either cluster.

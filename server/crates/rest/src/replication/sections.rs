@@ -8,7 +8,7 @@ use tandem_api::replication::{
 use tandem_common::units::{format_time, iso_time};
 use tandem_failover::group::synchronous::{GroupSynchronous, PartStatus};
 use tandem_following::sections::{DelayStatus, RestLeaderStatus, SynchronousState};
-use tandem_state::groups::Moment;
+use tandem_state::groups::ConsistentPoint;
 
 pub(super) fn synchronous_json(state: &SynchronousState) -> SynchronousJson {
     SynchronousJson {
@@ -52,15 +52,15 @@ pub(super) fn group_synchronous_json(status: &GroupSynchronous) -> GroupSynchron
     }
 }
 
-pub(super) fn moment_label_json(moment: &Moment) -> MomentLabelJson {
-    MomentLabelJson { moment: moment.id, at: iso_time(moment.at_millis) }
+pub(super) fn point_label_json(point: &ConsistentPoint) -> MomentLabelJson {
+    MomentLabelJson { moment: point.id, at: iso_time(point.at_millis) }
 }
 
 pub(super) fn delay_json(status: &DelayStatus) -> DelayJson {
     DelayJson {
         apply_delay: status.apply_delay.map(format_time),
-        released: status.released.as_deref().map(moment_label_json),
-        earliest: status.earliest.as_deref().map(moment_label_json),
+        released: status.released.as_deref().map(point_label_json),
+        earliest: status.earliest.as_deref().map(point_label_json),
         resynced: status.resynced.clone(),
         held_operations: status.held_operations,
         held_bytes: status.held_bytes,

@@ -195,7 +195,7 @@ fn a_node_that_a_filter_excludes_is_emptied_primaries_too() {
 }
 
 #[test]
-fn a_relocated_primary_gets_a_new_term_and_its_source_leaves_the_in_sync_set() {
+fn a_relocated_primary_gets_a_new_term_and_its_source_leaves_in_sync_set() {
     let mut state = cluster(&["a", "b"]);
     create(&mut state, "i", 1, 0);
     settle(&mut state);

@@ -200,7 +200,7 @@ pub enum Command {
     RotateCa(ca_rotation::RotateCa),
     /// Changes whether the writes of an index wait for a synchronous follower.
     Synchronous(Box<synchronous::SynchronousCommand>),
-    /// Changes replication groups or their moments.
+    /// Changes replication groups or their consistent points.
     Group(Box<groups::GroupCommand>),
     /// Changes what a delayed follower holds back.
     Delay(Box<delay::DelayCommand>),

@@ -137,7 +137,7 @@ fn change(operations: &mut Operations, id: &str, position: usize, progress: &Pro
 fn replace_peer(state: &mut ClusterState, name: &str, lost: &str, peer: &Peer) -> Result<()> {
     let group = state.group(name)?;
     let is_handed_over = state.operations.running().any(|operation| operation.is_fence() && operation.scope.group() == Some(name));
-    if group.is_followed() || group.peer.uuid != lost || state.seat(name).is_some() || is_handed_over {
+    if group.is_followed() || group.peer.uuid != lost || state.candidacy(name).is_some() || is_handed_over {
         return Err(Error::IllegalState { reason: format!("replication group [{name}] was changed meanwhile") });
     }
     let members: Vec<IndexUuid> = state.members_of(group).into_iter().map(|index| index.uuid.clone()).collect();

@@ -101,7 +101,7 @@ pub(super) fn record_group(before: &ClusterState, state: &mut ClusterState, fact
     let Some(group) = before.groups.get(&command.group).filter(|_| state.feature_level >= feature_level::PROMOTION_RECORDS) else { return };
     let cause = if is_switching(before, |scope| scope.group() == Some(group.name.as_str())) {
         Cause::Switchover
-    } else if before.seat(&group.name).is_some_and(|seat| seat.is_holder() && seat.record().phase == Phase::Taken) {
+    } else if before.candidacy(&group.name).is_some_and(|candidacy| candidacy.is_holder() && candidacy.record().phase == Phase::Taken) {
         Cause::Takeover
     } else {
         Cause::Promote

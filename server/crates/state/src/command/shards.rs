@@ -208,19 +208,19 @@ impl ShardFailed {
             Err(_) if self.by.is_some() => {}
             Err(error) => return Err(error),
         }
-        if let Some(heir) = self.in_favour_of.as_ref().filter(|heir| in_sync.contains(heir)) {
-            self.hand_over(state, heir)?;
+        if let Some(successor) = self.in_favour_of.as_ref().filter(|successor| in_sync.contains(successor)) {
+            self.hand_over(state, successor)?;
         }
         allocate(state, facts, Scope::Shard(&self.uuid, self.shard));
         Ok(())
     }
 
-    /// Promotes the in-sync copy `heir` if it is assigned, whether started or initializing.
-    fn hand_over(&self, state: &mut ClusterState, heir: &AllocationId) -> Result<()> {
+    /// Promotes the in-sync copy `successor` if it is assigned, whether started or initializing.
+    fn hand_over(&self, state: &mut ClusterState, successor: &AllocationId) -> Result<()> {
         let copies = copies_of(state, &self.uuid, self.shard)?;
-        let Ok(started) = copy_of(copies, heir).map(|copy| copy.is_started()) else { return Ok(()) };
+        let Ok(started) = copy_of(copies, successor).map(|copy| copy.is_started()) else { return Ok(()) };
         for copy in copies.iter_mut() {
-            copy.primary = copy.allocation_id.as_ref() == Some(heir);
+            copy.primary = copy.allocation_id.as_ref() == Some(successor);
         }
         metadata_of(state, &self.uuid, self.shard)?.primary_term.0 += u64::from(started);
         Ok(())

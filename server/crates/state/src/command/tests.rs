@@ -514,9 +514,9 @@ fn a_primary_that_steps_down_names_its_successor() {
         let mut state = three_copies();
         let old = claim(&state);
         let replicas: Vec<ShardRouting> = copies(&state).iter().filter(|copy| !copy.primary).cloned().collect();
-        let heir = replicas[1].clone();
+        let successor = replicas[1].clone();
         if !serves {
-            let node = heir.node.clone().unwrap();
+            let node = successor.node.clone().unwrap();
             left(node.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
             joined_as(node.as_str(), 2).apply(&mut state, &mut facts()).unwrap();
         }
@@ -526,11 +526,11 @@ fn a_primary_that_steps_down_names_its_successor() {
             allocation_id: old.allocation_id.clone(),
             by: None,
             reason: "r".into(),
-            in_favour_of: heir.allocation_id.clone(),
+            in_favour_of: successor.allocation_id.clone(),
         };
         Command::ShardFailed(failed).apply(&mut state, &mut facts()).unwrap();
         let primaries: Vec<&ShardRouting> = copies(&state).iter().filter(|copy| copy.primary).collect();
-        assert_eq!((primaries.len(), &primaries[0].allocation_id), (1, &heir.allocation_id));
+        assert_eq!((primaries.len(), &primaries[0].allocation_id), (1, &successor.allocation_id));
         assert_eq!(primaries[0].is_started(), serves);
         let primary_term = state.indices["a"].shards[0].primary_term;
         assert_eq!(primary_term.0, old.primary_term.0 + u64::from(serves), "one that comes up gets its term when it reports itself");

@@ -89,7 +89,7 @@ impl ClusterState {
     /// Returns why a group takes no writes after an unsafe bootstrap. Once the other cluster has won an election, the lease says why.
     pub fn unvalidated_reason(&self, group: &Group) -> Option<String> {
         let is_unvalidated = self.unsafe_bootstrap.as_ref()?.unvalidated_groups.contains(&group.name)
-            && self.seat(&group.name).is_none_or(|seat| seat.is_holder() || !self.enforces_lead(seat));
+            && self.candidacy(&group.name).is_none_or(|candidacy| candidacy.is_holder() || !self.enforces_lead(candidacy));
         is_unvalidated.then(|| {
             format!(
                 "replication group [{}] may lack acknowledged writes after an unsafe bootstrap; fail over to cluster [{}], or accept that \

@@ -6,14 +6,14 @@
 mod alone_after;
 mod forwarding;
 mod metadata;
-mod moments;
+mod points;
 mod promoted_standby;
 mod replacements;
 mod thinning;
 
 pub use alone_after::{AloneAfter, Waited};
 pub use metadata::{MetadataPart, TakenMetadata};
-pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
+pub use points::{ConsistentPoint, ConsistentPoints, IndexPosition, IndexPositions, POINTS_MAX, SEQ_NOS_MAX};
 pub use promoted_standby::{PromotedStandby, Unreplicated};
 pub use replacements::{Replacement, Replacements, Source};
 
@@ -52,8 +52,9 @@ pub struct Group {
     pub promotions: u64,
     /// Why the group is paused; empty if it is not.
     pub reason: String,
-    /// The moments that were taken on the leader. Only the follower stores them.
-    pub moments: Moments,
+    /// The consistent points that were taken on the leader. Only the follower stores them.
+    #[serde(rename = "moments")]
+    pub points: ConsistentPoints,
     /// The deleted leader indices whose followers still exist. Those followers are no longer members.
     pub(crate) deleted: BTreeSet<IndexUuid>,
     /// The leader indices whose followers were promoted without the rest of the group. The common checkpoint does not wait for them.
@@ -226,7 +227,7 @@ impl Group {
 
     /// Whether operations may be held back: the group has a delay, or had one that is not lifted yet.
     pub fn may_hold_back(&self) -> bool {
-        self.is_delayed() || self.moments.released.is_some()
+        self.is_delayed() || self.points.released.is_some()
     }
 
     /// Whether the follower index `name` is a member.
@@ -349,7 +350,7 @@ impl ClusterState {
             return group.unfollowed.iter().map(|(name, why)| (name.clone(), format!("cannot be followed: {why}"))).collect();
         }
         let followed: BTreeSet<_> = self.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid).collect();
-        let known = group.moments.newest().into_iter().flat_map(|moment| &moment.indices).filter(|(uuid, _)| !followed.contains(uuid));
+        let known = group.points.newest().into_iter().flat_map(|point| &point.indices).filter(|(uuid, _)| !followed.contains(uuid));
         known.filter_map(|(_, position)| Some((group.rule.follower_of(&position.name)?, "has no follower yet".to_owned()))).collect()
     }
 

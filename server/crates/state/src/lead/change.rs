@@ -222,8 +222,9 @@ fn keeping_incarnations(record: &Arc<Record>, stored: &Record) -> Arc<Record> {
 }
 
 fn forced(me: &str, vote: &Vote) -> Record {
-    let heirs = BTreeSet::from([me.to_owned()]);
-    let mut record = Record { epoch: vote.epoch + FORCED_EPOCHS, revision: 0, holder: me.to_owned(), heirs, ..Record::clone(&vote.record) };
+    let in_sync = BTreeSet::from([me.to_owned()]);
+    let mut record =
+        Record { epoch: vote.epoch + FORCED_EPOCHS, revision: 0, holder: me.to_owned(), in_sync, ..Record::clone(&vote.record) };
     record.incarnations.remove(me);
     record
 }

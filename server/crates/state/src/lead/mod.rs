@@ -1,14 +1,14 @@
 //! The persistent state of automatic failover: this cluster's votes, and its state as a contender for the groups that it may lead.
 
 mod acquaintance;
+mod candidacy;
 mod change;
 mod record;
-mod seat;
 
 pub use acquaintance::{Acquaintance, Assurance, Known, Named};
+pub use candidacy::{Blocked, Candidacy, LEAD_BLOCK, is_lead_block};
 pub use change::{Change, VOTES_MAX};
 pub use record::{COUNT_MAX, LEASE_MAX, LEASE_MIN, Mode, Phase, Record, Terms, Version};
-pub use seat::{Blocked, LEAD_BLOCK, Seat, is_lead_block};
 
 use super::ClusterState;
 use serde::{Deserialize, Serialize};
@@ -76,9 +76,9 @@ impl Leads {
     }
 
     /// Returns all that the cluster `me` has stored about a group that it may lead.
-    pub fn seat<'a>(&'a self, me: &'a str, group: &str) -> Option<Seat<'a>> {
+    pub fn candidacy<'a>(&'a self, me: &'a str, group: &str) -> Option<Candidacy<'a>> {
         let lead = self.groups.get(group)?;
-        Some(Seat { me, vote: self.votes.get(&lead.id)?, lead })
+        Some(Candidacy { me, vote: self.votes.get(&lead.id)?, lead })
     }
 
     /// Rejects an operation that is not allowed while a group has failover. The operation is described by a phrase such as `be deleted`.
@@ -98,8 +98,8 @@ impl Leads {
 
 impl ClusterState {
     /// Returns all that this cluster has stored about a group that it may lead.
-    pub fn seat(&self, group: &str) -> Option<Seat<'_>> {
-        self.leads.seat(&self.cluster_uuid, group)
+    pub fn candidacy(&self, group: &str) -> Option<Candidacy<'_>> {
+        self.leads.candidacy(&self.cluster_uuid, group)
     }
 
     /// Returns until when the automatic failover of a group is suspended, in epoch milliseconds; `None` outside a maintenance window.
@@ -108,13 +108,13 @@ impl ClusterState {
     }
 
     /// Whether writes to a group need the lead. A follower that only observes blocks nothing.
-    pub fn enforces_lead(&self, seat: Seat<'_>) -> bool {
-        let follows = || self.groups.get(&seat.record().group).is_some_and(|group| group.is_followed());
-        seat.lead.is_enforced && (seat.record().is_automatic() || !follows())
+    pub fn enforces_lead(&self, candidacy: Candidacy<'_>) -> bool {
+        let follows = || self.groups.get(&candidacy.record().group).is_some_and(|group| group.is_followed());
+        candidacy.lead.is_enforced && (candidacy.record().is_automatic() || !follows())
     }
 
     /// Returns the group whose lead is needed to change or create the index `name`. A follower index has a block of its own.
-    pub fn lead_over(&self, name: &str) -> Option<Seat<'_>> {
+    pub fn lead_over(&self, name: &str) -> Option<Candidacy<'_>> {
         if self.leads.groups.is_empty() {
             return None;
         }
@@ -126,7 +126,7 @@ impl ClusterState {
             return None;
         }
         let groups = self.groups.values().filter(|group| index.map_or_else(|| group.covers_name(name), |index| group.covers(index)));
-        groups.filter_map(|group| self.seat(&group.name)).find(|seat| self.enforces_lead(*seat))
+        groups.filter_map(|group| self.candidacy(&group.name)).find(|candidacy| self.enforces_lead(*candidacy))
     }
 
     /// Whether the follower of a led group may take over without this index, with the indices that it was made from.
@@ -139,15 +139,15 @@ impl ClusterState {
         self.synchronous.fenced.contains(&index.uuid) && self.alone_after(index, &group.peer.uuid).is_none()
     }
 
-    /// Whether what this incarnation of the cluster `follower` confirms of the index `name` counts; see [`Seat::counts`].
+    /// Whether what this incarnation of the cluster `follower` confirms of the index `name` counts; see [`Candidacy::counts`].
     pub fn counts_confirmations(&self, name: &str, follower: &str, incarnation: u64) -> bool {
-        self.lead_over(name).is_none_or(|seat| self.counts_in_group(&seat.record().group, follower, incarnation))
+        self.lead_over(name).is_none_or(|candidacy| self.counts_in_group(&candidacy.record().group, follower, incarnation))
     }
 
     /// As [`Self::counts_confirmations`], for the metadata of a group.
     pub fn counts_in_group(&self, group: &str, follower: &str, incarnation: u64) -> bool {
         let is_awaited = || self.groups.get(group).is_some_and(|group| group.options.synchronous);
-        self.seat(group).is_none_or(|seat| seat.other() != follower || seat.counts(incarnation) || !is_awaited())
+        self.candidacy(group).is_none_or(|candidacy| candidacy.other() != follower || candidacy.counts(incarnation) || !is_awaited())
     }
 
     /// Whether the cluster `follower` has every acknowledged write and change of a synchronous group, and all further ones wait for it.

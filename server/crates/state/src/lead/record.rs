@@ -36,7 +36,8 @@ pub struct Record {
     /// The holder's phase in this epoch.
     pub phase: Phase,
     /// The UUIDs of the clusters that have every acknowledged write.
-    pub heirs: BTreeSet<String>,
+    #[serde(rename = "heirs")]
+    pub in_sync: BTreeSet<String>,
     /// The configuration.
     pub terms: Terms,
     /// The witness that is being replaced. Until it is gone, a quorum needs a majority with each witness.
@@ -143,7 +144,7 @@ impl Record {
             revision: 0,
             holder: leader.uuid.clone(),
             phase: Phase::Open,
-            heirs: BTreeSet::from([leader.uuid.clone()]),
+            in_sync: BTreeSet::from([leader.uuid.clone()]),
             contenders: [leader, follower],
             terms: Terms { mode: Mode::Observe, ..terms },
             old_witness: None,
@@ -220,7 +221,8 @@ impl Record {
             "its epoch or revision is out of range"
         } else if voters.len() != self.voters().count() {
             "its voters are not distinct clusters"
-        } else if !self.is_contender(&self.holder) || !self.heirs.iter().chain(self.incarnations.keys()).all(|heir| self.is_contender(heir))
+        } else if !self.is_contender(&self.holder)
+            || !self.in_sync.iter().chain(self.incarnations.keys()).all(|successor| self.is_contender(successor))
         {
             "its leader or an in-sync standby is not one of its clusters"
         } else {

@@ -137,7 +137,7 @@ impl Split {
                 && state.refuse_fenced(&index.name).is_ok()
                 // A replaced leader takes none, and a clone of its standby is no second leader of its pair.
                 && state.group_of_leader(index).is_none_or(|group| group.promoted_standby().is_none())
-                && state.lead_over(&index.name).is_none_or(|seat| !without_lead.contains(&seat.record().group))
+                && state.lead_over(&index.name).is_none_or(|candidacy| !without_lead.contains(&candidacy.record().group))
         };
         match self.indices() {
             Some((here, _)) => state.live_index(&here.uuid).is_some_and(takes_writes),

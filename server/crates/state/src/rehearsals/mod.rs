@@ -1,4 +1,4 @@
-//! Rehearsals. Each has a *branch*: a writable copy of a followed group at one moment, under a prefix. Its record outlives the branch as
+//! Rehearsals. Each has a *branch*: a writable copy of a followed group at one consistent point, under a prefix. Its record outlives the branch as
 //! its report.
 
 mod names;
@@ -90,7 +90,7 @@ pub struct Rehearsal {
 /// How far a rehearsal is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// A moment is being chosen.
+    /// A consistent point is being chosen.
     #[default]
     Choosing,
     /// The indices of the branch exist, and their shards are starting.

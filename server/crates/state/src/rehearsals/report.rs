@@ -11,8 +11,9 @@ const SENTENCE_MAX: usize = 500;
 /// What a branch began with.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contents {
-    /// The time of its moment on the leader's clock, in epoch milliseconds.
-    pub moment_millis: i64,
+    /// The time of its consistent point on the leader's clock, in epoch milliseconds.
+    #[serde(rename = "moment_millis")]
+    pub point_millis: i64,
     /// The number of its indices.
     pub indices: usize,
     /// The number of their shards.

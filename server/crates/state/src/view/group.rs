@@ -35,6 +35,6 @@ impl Group {
 impl ClusterState {
     /// Whether voters decide which cluster takes the writes of a group.
     pub fn has_automatic_failover(&self, group: &Group) -> bool {
-        self.seat(&group.name).is_some_and(|seat| seat.record().is_automatic())
+        self.candidacy(&group.name).is_some_and(|candidacy| candidacy.record().is_automatic())
     }
 }

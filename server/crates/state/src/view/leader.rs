@@ -40,8 +40,8 @@ impl ClusterState {
                 fences.push(fence(key, FenceKind::InSyncFollower));
             }
         }
-        if let Some(seat) = self.lead_over(&index.name).filter(|seat| !seat.is_holder()) {
-            fences.push(fence(seat.other(), FenceKind::Lease));
+        if let Some(candidacy) = self.lead_over(&index.name).filter(|candidacy| !candidacy.is_holder()) {
+            fences.push(fence(candidacy.other(), FenceKind::Lease));
         }
         planted!(NewIndexFenceUnguarded, return fences);
         if let Some(group) = self.group_of_leader(index).filter(|group| self.is_fenced(group, index) && group.awaited_metadata().is_some())

@@ -88,14 +88,14 @@ fn resolve_write_alias(state: &ClusterState, write: &mut DocumentWrite) -> Resul
     Ok(())
 }
 
-/// Whether the leader of `index` was the write index of `alias` when its metadata was last taken, or else in the newest moment.
+/// Whether the leader of `index` was the write index of `alias` when its metadata was last taken, or else in the newest consistent point.
 fn is_leaders_write_index(state: &ClusterState, index: &IndexMetadata, alias: &str) -> bool {
     let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes);
     if group.is_some_and(|group| group.takes_metadata() && !group.may_hold_back()) {
         return index.aliases.get(alias).is_some_and(|alias| alias.writes_when_promoted);
     }
-    let moment = group.and_then(|group| group.moments.newest());
-    let position = moment.zip(state.replications.get(&index.name)).and_then(|(moment, entry)| moment.indices.get(&entry.leader_uuid));
+    let point = group.and_then(|group| group.points.newest());
+    let position = point.zip(state.replications.get(&index.name)).and_then(|(point, entry)| point.indices.get(&entry.leader_uuid));
     position.is_some_and(|position| position.write_aliases.iter().any(|name| name == alias))
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tandem_common::env::clock::Instant;
 use tandem_common::planted;
 use tandem_state::incarnation::Presence;
-use tandem_state::lead::{Change, Mode, Named, Phase, Record, Seat, Terms, Version};
+use tandem_state::lead::{Candidacy, Change, Mode, Named, Phase, Record, Terms, Version};
 
 /// How long the winner of an election may take to promote its indices before it releases the lead.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(60);
@@ -96,14 +96,15 @@ impl Contender {
     }
 
     /// Whether this cluster may lack what the incarnation that the record names for it has confirmed.
-    pub fn is_copy(&self, seat: Seat<'_>) -> bool {
+    pub fn is_copy(&self, candidacy: Candidacy<'_>) -> bool {
         planted!(CopiesTrusted, return false);
-        self.own_and_named(seat).is_some_and(|(own, named)| !own.continues(named.mark))
+        self.own_and_named(candidacy).is_some_and(|(own, named)| !own.continues(named.mark))
     }
 
     /// Whether the epoch was won in this cluster's name, by another copy or after its disks were copied. It must not act as the holder.
-    pub fn is_stranger(&self, seat: Seat<'_>) -> bool {
-        seat.is_holder() && (seat.lead.is_unvalidated || self.own_and_named(seat).is_some_and(|(own, named)| own.has_missed(named.mark)))
+    pub fn is_stranger(&self, candidacy: Candidacy<'_>) -> bool {
+        candidacy.is_holder()
+            && (candidacy.lead.is_unvalidated || self.own_and_named(candidacy).is_some_and(|(own, named)| own.has_missed(named.mark)))
     }
 
     /// Returns why a voter has refused the last request, if that was because of a copy.
@@ -117,14 +118,14 @@ impl Contender {
     }
 
     /// Returns the steps to run now.
-    pub fn poll(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
-        let mut steps = self.steps(seat, situation, now);
-        let stands_as_heir = Standing::of(seat, situation) == Standing::Heir;
+    pub fn poll(&mut self, candidacy: Candidacy<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
+        let mut steps = self.steps(candidacy, situation, now);
+        let stands_as_in_sync = Standing::of(candidacy, situation) == Standing::InSync;
         let has_just_handed_over = situation.own_fitness != StandbyFitness::Unfit && self.handover.is_recent(now);
         let fitness = if has_just_handed_over { StandbyFitness::JustHandedOver } else { situation.own_fitness };
         for step in &mut steps {
             if let Step::Send(request) = step {
-                request.caller = self.introduction.caller(&request.to, stands_as_heir);
+                request.caller = self.introduction.caller(&request.to, stands_as_in_sync);
                 if let Some(caller) = &mut request.caller {
                     caller.fitness = fitness;
                     caller.is_manager_leaving = situation.is_manager_leaving;
@@ -134,15 +135,15 @@ impl Contender {
         steps
     }
 
-    fn steps(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
-        let record = &seat.vote.record;
-        self.note_times(seat, now);
-        self.consider_handover(seat, situation, now);
+    fn steps(&mut self, candidacy: Candidacy<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
+        let record = &candidacy.vote.record;
+        self.note_times(candidacy, now);
+        self.consider_handover(candidacy, situation, now);
         if let Some(newer) = self.newest.as_ref().filter(|newest| newest.version() > record.version()) {
             return vec![Step::Commit(Change::Learn(Arc::clone(newer)))];
         }
-        let mut steps = Vec::from_iter(self.assure(seat));
-        if self.is_stranger(seat) {
+        let mut steps = Vec::from_iter(self.assure(candidacy));
+        if self.is_stranger(candidacy) {
             // It only listens, until the other contender has taken over.
             self.election.review(record, self.highest_epoch, now);
             steps.extend(self.election.due(record, record.terms.heartbeat(), now).into_iter().map(Step::Send));
@@ -151,17 +152,17 @@ impl Contender {
         if lasts(self.claimed_since, CLAIM_LIMIT + record.terms.lease * 2, now) {
             steps.push(Step::Commit(Change::Claim(false)));
         }
-        if seat.is_holder() {
-            steps.extend(self.hold(seat, situation, now));
+        if candidacy.is_holder() {
+            steps.extend(self.hold(candidacy, situation, now));
             if !self.is_handing_over() {
                 steps.extend(self.renewals.due(record, now).into_iter().map(Step::Send));
             }
-        } else if record.terms.mode == Mode::Off && (situation.follows || !seat.lead.is_enforced) {
+        } else if record.terms.mode == Mode::Off && (situation.follows || !candidacy.lead.is_enforced) {
             return vec![Step::Commit(Change::Leave)];
-        } else if record.phase == Phase::Open && record.terms.rejoin && seat.lead.is_enforced && !situation.follows {
+        } else if record.phase == Phase::Open && record.terms.rejoin && candidacy.lead.is_enforced && !situation.follows {
             steps.push(Step::Rejoin);
         }
-        self.elect(seat, situation, now, &mut steps);
+        self.elect(candidacy, situation, now, &mut steps);
         steps
     }
 
@@ -194,22 +195,22 @@ impl Contender {
         self.handover.is_running()
     }
 
-    fn consider_handover(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) {
-        let record = seat.record();
-        let is_in_sync = seat.is_settled() && record.heirs.contains(seat.other()) && situation.is_complete;
+    fn consider_handover(&mut self, candidacy: Candidacy<'_>, situation: &Situation, now: Instant) {
+        let record = candidacy.record();
+        let is_in_sync = candidacy.is_settled() && record.in_sync.contains(candidacy.other()) && situation.is_complete;
         let is_allowed = is_in_sync && record.is_automatic() && !situation.is_in_maintenance;
-        let fault = situation.fault.filter(|_| seat.open_epoch().is_ok());
+        let fault = situation.fault.filter(|_| candidacy.open_epoch().is_ok());
         self.handover.update(fault, situation.standby_fitness.filter(|_| is_allowed), record.terms.lease, now);
     }
 
-    fn own_and_named(&self, seat: Seat<'_>) -> Option<(&Presence, Named)> {
-        self.introduction.own.as_ref().zip(seat.record().incarnations.get(seat.me).copied())
+    fn own_and_named(&self, candidacy: Candidacy<'_>) -> Option<(&Presence, Named)> {
+        self.introduction.own.as_ref().zip(candidacy.record().incarnations.get(candidacy.me).copied())
     }
 
     /// A contender that may have forgotten a vote learns what it has agreed to with the witness from that, and the rest from its caller.
-    fn assure(&self, seat: Seat<'_>) -> Option<Step> {
-        let (acquaintance, own) = (&seat.vote.acquaintance, self.introduction.own.as_ref()?);
-        let is_informed = acquaintance.is_unsure(own) && self.introduction.has_told_all(&seat.record().terms.witness.uuid);
+    fn assure(&self, candidacy: Candidacy<'_>) -> Option<Step> {
+        let (acquaintance, own) = (&candidacy.vote.acquaintance, self.introduction.own.as_ref()?);
+        let is_informed = acquaintance.is_unsure(own) && self.introduction.has_told_all(&candidacy.record().terms.witness.uuid);
         is_informed.then(|| Step::Commit(Change::Assure(acquaintance.assurance(own))))
     }
 
@@ -221,16 +222,16 @@ impl Contender {
         record
     }
 
-    fn is_cloned(&self, seat: Seat<'_>) -> bool {
-        let record = seat.record();
-        record.voters().flat_map(|voter| self.introduction.clones(&voter.uuid)).any(|clones| clones.cluster == seat.other())
+    fn is_cloned(&self, candidacy: Candidacy<'_>) -> bool {
+        let record = candidacy.record();
+        record.voters().flat_map(|voter| self.introduction.clones(&voter.uuid)).any(|clones| clones.cluster == candidacy.other())
     }
 
     /// Returns the next revision, if the follower has a new incarnation or a clone. Unless it has only restarted, it is no heir in it.
-    fn with_follower(&self, seat: Seat<'_>, situation: &Situation) -> Option<Record> {
-        let (record, other) = (seat.record(), seat.other());
+    fn with_follower(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Record> {
+        let (record, other) = (candidacy.record(), candidacy.other());
         let before = record.incarnations.get(other).copied();
-        let known = seat.vote.acquaintance.contenders.get(other).filter(|_| situation.hears_other);
+        let known = candidacy.vote.acquaintance.contenders.get(other).filter(|_| situation.hears_other);
         let mut named = match known.filter(|known| before.is_none_or(|before| before.mark.id != known.id())) {
             Some(known) => {
                 let is_unproven =
@@ -239,35 +240,35 @@ impl Contender {
             }
             None => before?,
         };
-        named.is_unproven |= self.is_cloned(seat);
+        named.is_unproven |= self.is_cloned(candidacy);
         (Some(named) != before).then(|| {
             let mut next = record.revised();
             next.incarnations.insert(other.to_owned(), named);
-            next.heirs.retain(|heir| heir != other || !named.is_unproven);
+            next.in_sync.retain(|successor| successor != other || !named.is_unproven);
             next
         })
     }
 
     /// Returns the next step towards making a complete follower an heir.
-    fn make_heir(&self, seat: Seat<'_>, situation: &Situation) -> Option<Step> {
-        let record = seat.record();
+    fn make_in_sync(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Step> {
+        let record = candidacy.record();
         // Any copy would pass for an heir whose incarnation the record does not name.
-        let is_unnamed = !record.incarnations.contains_key(seat.other()) && self.introduction.may_name(seat.other());
-        if is_unnamed || self.is_cloned(seat) {
+        let is_unnamed = !record.incarnations.contains_key(candidacy.other()) && self.introduction.may_name(candidacy.other());
+        if is_unnamed || self.is_cloned(candidacy) {
             return None;
         }
-        let mut next = Record { heirs: record.contenders.iter().map(|contender| contender.uuid.clone()).collect(), ..record.revised() };
-        let was_unproven = next.incarnations.get_mut(seat.other()).is_some_and(|named| std::mem::take(&mut named.is_unproven));
+        let mut next = Record { in_sync: record.contenders.iter().map(|contender| contender.uuid.clone()).collect(), ..record.revised() };
+        let was_unproven = next.incarnations.get_mut(candidacy.other()).is_some_and(|named| std::mem::take(&mut named.is_unproven));
         Some(if was_unproven && situation.compared != Some(record.version()) { Step::Compare } else { propose(record, next) })
     }
 
-    fn note_times(&mut self, seat: Seat<'_>, now: Instant) {
-        let record = seat.record();
+    fn note_times(&mut self, candidacy: Candidacy<'_>, now: Instant) {
+        let record = candidacy.record();
         if self.phase.is_none_or(|(epoch, phase, _)| (epoch, phase) != (record.epoch, record.phase)) {
             self.phase = Some((record.epoch, record.phase, now));
         }
-        self.claimed_since = seat.lead.is_claimed.then(|| self.claimed_since.unwrap_or(now));
-        self.highest_epoch = self.highest_epoch.max(seat.vote.epoch);
+        self.claimed_since = candidacy.lead.is_claimed.then(|| self.claimed_since.unwrap_or(now));
+        self.highest_epoch = self.highest_epoch.max(candidacy.vote.epoch);
     }
 
     fn phase_lasts(&self, duration: Duration, now: Instant) -> bool {
@@ -275,21 +276,21 @@ impl Contender {
     }
 
     /// Returns the holder's next step. The holder changes the record only after a quorum has stored the current version.
-    fn hold(&self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Option<Step> {
-        let (record, lead) = (seat.record(), seat.lead);
+    fn hold(&self, candidacy: Candidacy<'_>, situation: &Situation, now: Instant) -> Option<Step> {
+        let (record, lead) = (candidacy.record(), candidacy.lead);
         let is_stored = self.renewals.have_stored(record);
-        if is_stored && (!seat.is_settled() || lead.is_forced) {
+        if is_stored && (!candidacy.is_settled() || lead.is_forced) {
             return Some(Step::Commit(Change::Settle(record.version())));
         }
         // After a vote in a higher epoch, any revision would be rejected, and proposing one would starve the election's own commit.
-        if seat.vote.epoch > record.epoch || !(is_stored || lead.is_forced) {
+        if candidacy.vote.epoch > record.epoch || !(is_stored || lead.is_forced) {
             return None;
         }
         match record.phase {
             Phase::Released => None,
-            Phase::Open => self.lead(seat, situation),
+            Phase::Open => self.lead(candidacy, situation),
             _ if !situation.follows => {
-                Some(propose(record, Record { phase: Phase::Open, heirs: BTreeSet::from([seat.me.to_owned()]), ..record.revised() }))
+                Some(propose(record, Record { phase: Phase::Open, in_sync: BTreeSet::from([candidacy.me.to_owned()]), ..record.revised() }))
             }
             Phase::Taken if !self.phase_lasts(PROMOTION_LIMIT, now) => Some(Step::Promote),
             Phase::TakenByHand if lead.is_claimed => None,
@@ -298,9 +299,9 @@ impl Contender {
     }
 
     /// Returns the next step in the `Open` phase. Removing an heir has priority, because writes are blocked until that is stored.
-    fn lead(&self, seat: Seat<'_>, situation: &Situation) -> Option<Step> {
-        let (record, lead) = (seat.record(), seat.lead);
-        let is_heir = record.heirs.contains(seat.other());
+    fn lead(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Step> {
+        let (record, lead) = (candidacy.record(), candidacy.lead);
+        let is_in_sync = record.in_sync.contains(candidacy.other());
         let fence = (situation.fenced < lead.fence).then_some(Step::Fence(lead.fence));
         let wanted = lead.wanted.as_ref().filter(|wanted| **wanted != record.terms);
         if record.terms.mode == Mode::Off {
@@ -308,19 +309,19 @@ impl Contender {
         } else if situation.follows {
             // A rejoin that an earlier cluster manager began has been committed late.
             Some(Step::Promote)
-        } else if is_heir && !situation.is_complete {
-            Some(propose(record, Record { heirs: BTreeSet::from([seat.me.to_owned()]), ..record.revised() }))
-        } else if let Some(next) = self.with_follower(seat, situation) {
+        } else if is_in_sync && !situation.is_complete {
+            Some(propose(record, Record { in_sync: BTreeSet::from([candidacy.me.to_owned()]), ..record.revised() }))
+        } else if let Some(next) = self.with_follower(candidacy, situation) {
             Some(propose(record, next))
         } else if lead.is_yielding {
-            fence.or_else(|| Some(propose(record, self.signed(seat.me, Record { phase: Phase::Released, ..record.revised() }))))
+            fence.or_else(|| Some(propose(record, self.signed(candidacy.me, Record { phase: Phase::Released, ..record.revised() }))))
         } else if record.old_witness.is_some() {
             Some(propose(record, Record { old_witness: None, ..record.revised() }))
         } else if let Some(terms) = wanted {
             let is_armed_now = terms.mode == Mode::Automatic && !record.is_automatic();
             fence.filter(|_| is_armed_now).or_else(|| Some(propose(record, with_terms(record, terms))))
-        } else if !is_heir && situation.is_complete {
-            self.make_heir(seat, situation)
+        } else if !is_in_sync && situation.is_complete {
+            self.make_in_sync(candidacy, situation)
         } else {
             None
         }
@@ -328,31 +329,33 @@ impl Contender {
 
     /// Runs the election. While the leader is healthy, a follower still sends a pre-vote at each heartbeat, to learn of newer records
     /// and unreachable voters, and to show the voters that it runs and how far it has come.
-    fn elect(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant, steps: &mut Vec<Step>) {
-        let record = &seat.vote.record;
+    fn elect(&mut self, candidacy: Candidacy<'_>, situation: &Situation, now: Instant, steps: &mut Vec<Step>) {
+        let record = &candidacy.vote.record;
         self.election.review(record, self.highest_epoch, now);
         let is_needed = match record.phase {
-            _ if !seat.is_holder() => situation.is_free,
+            _ if !candidacy.is_holder() => situation.is_free,
             // After a release, give the other contender time to win first.
-            Phase::Released => seat.lead.is_claimed || situation.is_switchover_deserted || self.phase_lasts(record.terms.lease * 2, now),
+            Phase::Released => {
+                candidacy.lead.is_claimed || situation.is_switchover_deserted || self.phase_lasts(record.terms.lease * 2, now)
+            }
             // A voter that has voted in a failed election no longer grants leases in this epoch.
             _ => self.highest_epoch > record.epoch && !self.is_handing_over(),
         };
-        if seat.is_holder() && !is_needed {
+        if candidacy.is_holder() && !is_needed {
             return;
         }
-        let standing = Standing::of(seat, situation);
+        let standing = Standing::of(candidacy, situation);
         // A cluster that still has the leader indices may take the lead back, as after a switchover that was given up.
         let is_pause_excused =
             situation.is_in_maintenance || (situation.is_leader_busy && record.phase == Phase::Open && self.election.epoch().is_none());
-        let is_suspended = is_pause_excused && situation.follows && matches!(standing, Standing::Heir | Standing::WithinMaxLoss);
+        let is_suspended = is_pause_excused && situation.follows && matches!(standing, Standing::InSync | Standing::WithinMaxLoss);
         // A release can cross a change to `Observe`. The holder then has to take the lead back.
-        let stands = standing.may_stand() && !is_suspended && (record.is_automatic() || seat.is_holder());
+        let stands = standing.may_stand() && !is_suspended && (record.is_automatic() || candidacy.is_holder());
         if stands && self.election.has_quorum(record, now) {
             match self.election.epoch() {
                 None if is_needed => self.election.begin(Some((self.highest_epoch + 1, now + record.terms.lease))),
-                Some(epoch) if seat.vote.epoch == epoch && seat.vote.candidate == seat.me => {
-                    steps.push(propose(record, self.signed(seat.me, standing.first_record(seat.me, record, epoch))));
+                Some(epoch) if candidacy.vote.epoch == epoch && candidacy.vote.candidate == candidacy.me => {
+                    steps.push(propose(record, self.signed(candidacy.me, standing.first_record(candidacy.me, record, epoch))));
                 }
                 _ => {}
             }

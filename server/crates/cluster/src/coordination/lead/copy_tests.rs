@@ -19,15 +19,18 @@ struct Running {
 
 impl Running {
     fn first(uuid: &'static str) -> Self {
-        Self { uuid, caller: Caller { presence: Presence::default(), nonce: None, voter: None, stands_as_heir: true, ..Caller::default() } }
-            .started_as(1)
+        Self {
+            uuid,
+            caller: Caller { presence: Presence::default(), nonce: None, voter: None, stands_as_in_sync: true, ..Caller::default() },
+        }
+        .started_as(1)
     }
 
     /// Returns the incarnation that starts from the disks as they are now.
     fn started_as(&self, id: u64) -> Self {
         let mut presence = Presence { address: format!("at-{id}"), ..self.caller.presence.clone() };
         Arc::make_mut(&mut presence.incarnations).begin(id, presence.version);
-        Self { uuid: self.uuid, caller: Caller { presence, nonce: None, voter: None, stands_as_heir: true, ..Caller::default() } }
+        Self { uuid: self.uuid, caller: Caller { presence, nonce: None, voter: None, stands_as_in_sync: true, ..Caller::default() } }
     }
 }
 
@@ -53,7 +56,7 @@ impl Witness {
             maintenance_until_millis: None,
         };
         let mut record = Record { terms: terms.clone(), ..Record::first("id".into(), "shop".into(), peer("east"), peer("west"), terms) };
-        record.heirs.insert("west".into());
+        record.in_sync.insert("west".into());
         record.incarnations.insert("west".into(), Named { mark: Running::first("west").caller.presence.mark(), is_unproven: false });
         let own = Running::first("w").caller.presence;
         Self { leads: Leads::default(), voter: Voter::new(7), own, record: Arc::new(record), now: clock::now() }
@@ -101,7 +104,7 @@ fn a_restart_is_no_clone_even_if_a_request_of_its_predecessor_arrives_late() {
 }
 
 #[test]
-fn a_follower_from_before_what_the_voter_has_heard_is_no_heir() {
+fn a_follower_from_before_what_the_voter_has_heard_is_not_in_sync() {
     let (mut witness, mut real) = (Witness::new(), Running::first("west"));
     witness.hear_long([&mut real]);
     real.caller.presence.version += 1;
@@ -132,7 +135,7 @@ fn neither_of_two_running_followers_gets_a_vote_until_one_is_kept() {
 }
 
 #[test]
-fn a_clone_that_is_kept_bars_its_original_and_is_no_heir_yet() {
+fn a_clone_that_is_kept_bars_its_original_and_is_not_in_sync_yet() {
     let (mut witness, mut real) = (Witness::new(), Running::first("west"));
     witness.hear_long([&mut real]);
     let mut clone = real.started_as(2);

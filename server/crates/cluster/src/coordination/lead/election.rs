@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
-use tandem_state::lead::{Phase, Record, Seat, Version};
+use tandem_state::lead::{Candidacy, Phase, Record, Version};
 
 /// Whether a cluster may stand for election, and why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,40 +18,42 @@ pub enum Standing {
     /// It holds the epoch and has not released it.
     Holder,
     /// It has every acknowledged write.
-    Heir,
+    #[serde(rename = "Heir")]
+    InSync,
     /// It is behind by no more than `max_loss`.
     WithinMaxLoss,
     /// An operator has asked for its promotion.
     ByHand,
     /// It may lack acknowledged writes.
-    NoHeir,
+    #[serde(rename = "NoHeir")]
+    OutOfSync,
     /// Its indices are not ready.
     Unfit,
 }
 
 impl Standing {
     /// Determines a cluster's eligibility from the newest record.
-    pub fn of(seat: Seat<'_>, situation: &Situation) -> Self {
-        let record = seat.record();
+    pub fn of(candidacy: Candidacy<'_>, situation: &Situation) -> Self {
+        let record = candidacy.record();
         let max_loss = record.terms.max_loss;
-        if seat.is_holder() && record.phase != Phase::Released {
+        if candidacy.is_holder() && record.phase != Phase::Released {
             Standing::Holder
-        } else if seat.lead.is_claimed {
+        } else if candidacy.lead.is_claimed {
             Standing::ByHand
         } else if !situation.is_fit {
             Standing::Unfit
-        } else if record.heirs.contains(seat.me) && !situation.is_copy {
-            Standing::Heir
+        } else if record.in_sync.contains(candidacy.me) && !situation.is_copy {
+            Standing::InSync
         } else if situation.follows && !max_loss.is_zero() && situation.lag.is_some_and(|lag| lag <= max_loss) {
             Standing::WithinMaxLoss
         } else {
-            Standing::NoHeir
+            Standing::OutOfSync
         }
     }
 
     /// Whether the cluster may stand.
     pub fn may_stand(self) -> bool {
-        !matches!(self, Standing::NoHeir | Standing::Unfit)
+        !matches!(self, Standing::OutOfSync | Standing::Unfit)
     }
 
     /// Returns the first record of the epoch that the cluster `me` has won.

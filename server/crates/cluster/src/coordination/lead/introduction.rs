@@ -23,9 +23,9 @@ struct Link {
 
 impl Introduction {
     /// Returns what goes with a request to `voter`.
-    pub(super) fn caller(&self, voter: &str, stands_as_heir: bool) -> Option<Box<Caller>> {
+    pub(super) fn caller(&self, voter: &str, stands_as_in_sync: bool) -> Option<Box<Caller>> {
         let (nonce, voter) = self.links.get(voter).map_or((None, None), |link| (link.nonce, link.mark));
-        Some(Box::new(Caller { presence: self.own.clone()?, nonce, voter, stands_as_heir, ..Caller::default() }))
+        Some(Box::new(Caller { presence: self.own.clone()?, nonce, voter, stands_as_in_sync, ..Caller::default() }))
     }
 
     /// Records the outcome of a request.

@@ -2,7 +2,7 @@
 
 use tandem_common::env::clock::Instant;
 use tandem_common::planted;
-use tandem_state::lead::{Blocked, Seat};
+use tandem_state::lead::{Blocked, Candidacy};
 
 /// A lease on the lead, timed by the local node's clock. A later epoch or expiry compares greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,8 +17,8 @@ pub struct Held {
 ///
 /// # Errors
 /// The reason why the node does not hold the lead.
-pub fn may_serve(seat: Seat<'_>, held: Option<Held>, now: Instant) -> Result<u64, Blocked> {
-    let epoch = seat.open_epoch()?;
+pub fn may_serve(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant) -> Result<u64, Blocked> {
+    let epoch = candidacy.open_epoch()?;
     match held.filter(|held| held.epoch == epoch) {
         None => Err(Blocked::Opening),
         Some(held) if now >= held.until => Err(Blocked::Expired),
@@ -31,9 +31,9 @@ pub fn may_serve(seat: Seat<'_>, held: Option<Held>, now: Instant) -> Result<u64
 ///
 /// # Errors
 /// The lead is not held, or the other contender could take over without the write.
-pub fn may_acknowledge(seat: Seat<'_>, held: Option<Held>, now: Instant, is_complete: bool) -> Result<u64, Blocked> {
-    let mut serves = may_serve(seat, held, now);
-    planted!(LeadCheckedBeforeWait, serves = Ok(seat.record().epoch));
+pub fn may_acknowledge(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant, is_complete: bool) -> Result<u64, Blocked> {
+    let mut serves = may_serve(candidacy, held, now);
+    planted!(LeadCheckedBeforeWait, serves = Ok(candidacy.record().epoch));
     let epoch = serves?;
-    if is_complete || !seat.other_may_be_heir() { Ok(epoch) } else { Err(Blocked::Heirs) }
+    if is_complete || !candidacy.other_may_be_in_sync() { Ok(epoch) } else { Err(Blocked::StandbyInSync) }
 }

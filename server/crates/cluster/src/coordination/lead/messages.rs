@@ -31,7 +31,8 @@ pub struct Caller {
     /// The point that the voter had reached by that reply.
     pub voter: Option<Mark>,
     /// Whether it stands for election because the record names it as an heir.
-    pub stands_as_heir: bool,
+    #[serde(rename = "stands_as_heir")]
+    pub stands_as_in_sync: bool,
     /// Whether the leader should hand over to it.
     #[serde(default)]
     pub fitness: StandbyFitness,

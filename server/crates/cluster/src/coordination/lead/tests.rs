@@ -75,7 +75,7 @@ fn a_new_cluster_manager_waits_a_whole_lease_unless_the_lead_is_released() {
 
 #[test]
 fn an_old_record_neither_replaces_a_newer_one_nor_wins_a_vote() {
-    let longer = Record { heirs: ["east".to_owned(), "west".to_owned()].into(), ..record() };
+    let longer = Record { in_sync: ["east".to_owned(), "west".to_owned()].into(), ..record() };
     let (mut witness, shorter) = (Witness::new(), record().revised());
     witness.ask(0, "east", &shorter, Ask::Renew(7));
     assert!(!witness.ask(1, "east", &longer, Ask::Renew(8)).is_granted);
@@ -107,19 +107,19 @@ fn while_the_witness_changes_one_contender_needs_both_witnesses() {
 }
 
 #[test]
-fn a_follower_that_is_no_heir_stands_only_within_max_loss_or_by_hand() {
+fn a_follower_that_is_not_in_sync_stands_only_within_max_loss_or_by_hand() {
     let standing = |max_loss: u64, lag: Option<u64>, claim: Change| {
         let (mut leads, mut record) = (Leads::default(), record());
         record.terms.max_loss = Duration::from_secs(max_loss);
         leads.apply("west", "id", &Change::Join(Arc::new(record))).unwrap();
         leads.apply("west", "id", &claim).unwrap();
         let situation = Situation { follows: true, is_fit: true, lag: lag.map(Duration::from_secs), ..Situation::default() };
-        Standing::of(leads.seat("west", "shop").unwrap(), &situation)
+        Standing::of(leads.candidacy("west", "shop").unwrap(), &situation)
     };
-    assert_eq!(standing(0, Some(0), Change::Claim(false)), Standing::NoHeir);
+    assert_eq!(standing(0, Some(0), Change::Claim(false)), Standing::OutOfSync);
     assert_eq!(standing(30, Some(30), Change::Claim(false)), Standing::WithinMaxLoss);
-    assert_eq!(standing(30, Some(31), Change::Claim(false)), Standing::NoHeir);
-    assert_eq!(standing(30, None, Change::Claim(false)), Standing::NoHeir);
+    assert_eq!(standing(30, Some(31), Change::Claim(false)), Standing::OutOfSync);
+    assert_eq!(standing(30, None, Change::Claim(false)), Standing::OutOfSync);
     assert_eq!(standing(0, None, Change::Claim(true)), Standing::ByHand);
 }
 
@@ -129,7 +129,7 @@ fn a_holder_that_has_voted_in_a_higher_epoch_proposes_no_revision() {
     leads.apply("east", "id", &Change::Join(Arc::new(record()))).unwrap();
     // The follower is complete, so the holder has a revision to propose once its record is granted.
     let situation = Situation { is_fit: true, is_complete: true, ..Situation::default() };
-    for step in contender.poll(leads.seat("east", "shop").unwrap(), &situation, now) {
+    for step in contender.poll(leads.candidacy("east", "shop").unwrap(), &situation, now) {
         if let Step::Send(request) = step {
             contender.hear(
                 &request,
@@ -140,7 +140,7 @@ fn a_holder_that_has_voted_in_a_higher_epoch_proposes_no_revision() {
         }
     }
     let mut commits = |leads: &Leads| {
-        contender.poll(leads.seat("east", "shop").unwrap(), &situation, now).iter().any(|step| matches!(step, Step::Commit(_)))
+        contender.poll(leads.candidacy("east", "shop").unwrap(), &situation, now).iter().any(|step| matches!(step, Step::Commit(_)))
     };
     assert!(commits(&leads));
     leads.apply("east", "id", &Change::Promise(2, "east".into())).unwrap();
@@ -163,7 +163,7 @@ fn a_full_witness_makes_room_only_by_dropping_a_failover_that_is_off() {
 
 /// Returns the steps of a contender over a minute in which the standby is in sync and every voter grants every request.
 fn steps_with_willing_voters(me: &str, claim: &Change, situation: &Situation) -> Vec<Step> {
-    let record = Record { heirs: ["east".to_owned(), "west".to_owned()].into(), ..record() };
+    let record = Record { in_sync: ["east".to_owned(), "west".to_owned()].into(), ..record() };
     let mut leads = Leads::default();
     leads.apply(me, "id", &Change::Join(Arc::new(record))).unwrap();
     leads.apply(me, "id", claim).unwrap();
@@ -173,7 +173,7 @@ fn steps_with_willing_voters(me: &str, claim: &Change, situation: &Situation) ->
     let mut steps = Vec::new();
     for second in 0..60 {
         let now = origin + Duration::from_secs(second);
-        for step in contender.poll(leads.seat(me, "shop").unwrap(), situation, now) {
+        for step in contender.poll(leads.candidacy(me, "shop").unwrap(), situation, now) {
             if let Step::Send(request) = &step {
                 contender.hear(request, Some(&granted), now, now);
             }

@@ -132,7 +132,7 @@ impl Voter {
         let Some((caller, known)) = request.caller.as_ref().zip(acquaintance.contenders.get(uuid)) else { return Verdict::Listen };
         if known.clone.is_some() && uuid != record.holder {
             Verdict::Refuse(Objection::Cloned)
-        } else if caller.stands_as_heir && record.incarnations.get(uuid).is_some_and(|named| !known.inherits(named.mark)) {
+        } else if caller.stands_as_in_sync && record.incarnations.get(uuid).is_some_and(|named| !known.inherits(named.mark)) {
             Verdict::Refuse(Objection::Behind)
         } else {
             Verdict::Listen
@@ -154,7 +154,7 @@ impl Voter {
         planted!(VoterForgetsItsWait, is_free = true);
         let is_granted = match request.ask {
             // Two copies of a holder can write different records of one version.
-            Ask::Renew(_) if record.heirs != request.record.heirs => false,
+            Ask::Renew(_) if record.in_sync != request.record.in_sync => false,
             Ask::Renew(ticket) => !is_newer && vote.epoch == record.epoch && record.holder == caller && ticket == self.ticket,
             Ask::PreVote => is_free,
             // The candidate has to decide again with the newer record.

@@ -1,4 +1,4 @@
-//! The clock of a delayed follower. It counts only the time during which the leader was reachable, measured between consecutive moments on
+//! The clock of a delayed follower. It counts only the time during which the leader was reachable, measured between consecutive consistent points on
 //! the cluster manager's monotonic clock.
 //!
 //! So a wall clock jump releases no operations, and an outage of the leader or of the network does not use up the delay.
@@ -11,7 +11,7 @@ use tandem_common::planted;
 use tandem_following::CcrServices;
 use tandem_state::groups::Group;
 
-/// The maximum time that one moment adds to the clock. Moments are a second apart while operations are held back.
+/// The maximum time that one consistent point adds to the clock. Consistent points are a second apart while operations are held back.
 const STEP_MAX: Duration = Duration::from_secs(2);
 
 /// What this node keeps in memory about delayed followers.
@@ -22,7 +22,7 @@ pub struct DelayMemory {
 }
 
 impl DelayMemory {
-    /// Records that the moment after `last_id` is taken at `now`, and returns the time since `last_id`. Returns zero if another node took
+    /// Records that the consistent point after `last_id` is taken at `now`, and returns the time since `last_id`. Returns zero if another node took
     /// `last_id`, because that node may have counted the same interval.
     fn step(&self, group: &str, last_id: u64, now: Instant) -> Duration {
         match self.taken.lock().insert(group.to_owned(), (last_id + 1, now)) {
@@ -32,14 +32,14 @@ impl DelayMemory {
     }
 }
 
-/// Returns the milliseconds that the next moment of `group` adds to its clock. Call it once for each moment, after the leader has answered.
+/// Returns the milliseconds that the next consistent point of `group` adds to its clock. Call it once for each consistent point, after the leader has answered.
 pub fn contact_millis_since(services: &CcrServices, group: &Group) -> u64 {
     planted!(DelayByWallClock, {
-        return group.moments.newest().map_or(0, |newest| u64::try_from(clock::wall_millis() - newest.at_millis).unwrap_or(0));
+        return group.points.newest().map_or(0, |newest| u64::try_from(clock::wall_millis() - newest.at_millis).unwrap_or(0));
     });
     let state = services.cluster.state();
     services.memory::<DelayMemory>().taken.lock().retain(|name, _| state.groups.contains_key(name));
-    u64::try_from(services.memory::<DelayMemory>().step(&group.name, group.moments.last_id, clock::now()).as_millis()).unwrap_or(0)
+    u64::try_from(services.memory::<DelayMemory>().step(&group.name, group.points.last_id, clock::now()).as_millis()).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_time_between_moments_of_this_node_counts_and_outages_do_not() {
+    async fn only_the_time_between_points_of_this_node_counts_and_outages_do_not() {
         let (memory, start) = (DelayMemory::default(), clock::now());
         let step = |last_id, seconds| memory.step("g", last_id, start + Duration::from_secs(seconds)).as_secs();
         assert_eq!(step(7, 0), 0, "a new cluster manager");

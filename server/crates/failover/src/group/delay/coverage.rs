@@ -1,23 +1,23 @@
-//! The times for which the moments of a delayed group stand.
+//! The times for which the consistent points of a delayed group stand.
 //!
-//! A moment stands for the time until the next one only if the leader was heard meanwhile. Otherwise it may lack any number of acknowledged
+//! A consistent point stands for the time until the next one only if the leader was heard meanwhile. Otherwise it may lack any number of acknowledged
 //! writes, and a promotion to such a time is refused.
 
 use std::sync::Arc;
 use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
-use tandem_state::command::groups::NewMoment;
-use tandem_state::groups::{Group, Moment};
+use tandem_state::command::groups::NewPoint;
+use tandem_state::groups::{ConsistentPoint, Group};
 
-/// A moment stands for this long after the leader was last heard at it. The next one is due after a second.
+/// A consistent point stands for this long after the leader was last heard at it. The next one is due after a second.
 const GRACE_MILLIS: i64 = 2_000;
-/// A shorter silence is not recorded as a gap. In a chain, moments are two seconds apart now and then.
+/// A shorter silence is not recorded as a gap. In a chain, consistent points are two seconds apart now and then.
 const SILENCE_MILLIS: i64 = 3_000;
 
-/// Returns the time from which on the newest moment of `group` may not have been the leader's state, if `new` follows a silence in which
-/// the leader changed. `heard_millis` is when the leader was last known to be at the newest moment. Pure.
-pub(crate) fn gap_before(group: &Group, new: &NewMoment, heard_millis: Option<i64>) -> Option<i64> {
-    let before = group.moments.newest().filter(|_| group.may_hold_back() && !(new.changed.is_empty() && new.gone.is_empty()))?;
+/// Returns the time from which on the newest consistent point of `group` may not have been the leader's state, if `new` follows a silence in which
+/// the leader changed. `heard_millis` is when the leader was last known to be at the newest consistent point. Pure.
+pub(crate) fn gap_before(group: &Group, new: &NewPoint, heard_millis: Option<i64>) -> Option<i64> {
+    let before = group.points.newest().filter(|_| group.may_hold_back() && !(new.changed.is_empty() && new.gone.is_empty()))?;
     let heard = before.at_millis.max(heard_millis.unwrap_or(i64::MIN));
     (new.at_millis.saturating_sub(heard) > SILENCE_MILLIS).then(|| heard + GRACE_MILLIS)
 }
@@ -27,29 +27,29 @@ pub(crate) fn gap_before(group: &Group, new: &NewMoment, heard_millis: Option<i6
 pub struct Contact {
     /// The requested time, or the present if that is earlier.
     pub(crate) wanted_millis: i64,
-    /// When the leader was last known to be at the newest moment.
+    /// When the leader was last known to be at the newest consistent point.
     pub(crate) heard_millis: Option<i64>,
     /// Why the last moment was not taken.
     pub(crate) failure: Option<Error>,
 }
 
-/// Returns the moments of a group up to a time.
-pub(super) fn up_to(group: &Group, at_millis: i64) -> &[Arc<Moment>] {
-    let kept = &group.moments.kept;
-    &kept[..kept.iter().take_while(|moment| moment.at_millis <= at_millis).count()]
+/// Returns the consistent points of a group up to a time.
+pub(super) fn up_to(group: &Group, at_millis: i64) -> &[Arc<ConsistentPoint>] {
+    let kept = &group.points.kept;
+    &kept[..kept.iter().take_while(|point| point.at_millis <= at_millis).count()]
 }
 
-/// Returns a moment as an error or a warning names it.
-pub(super) fn label(moment: &Moment) -> String {
-    format!("[{}] at [{}]", moment.id, iso_time(moment.at_millis))
+/// Returns a consistent point as an error or a warning names it.
+pub(super) fn label(point: &ConsistentPoint) -> String {
+    format!("[{}] at [{}]", point.id, iso_time(point.at_millis))
 }
 
 impl Contact {
-    /// Whether a group may soon hear its leader after the wanted time, or receive the moment for that time. Pure.
+    /// Whether a group may soon hear its leader after the wanted time, or receive the consistent point for that time. Pure.
     pub(crate) fn is_awaited(&self, group: &Group) -> bool {
         let is_unreachable = matches!(self.failure, Some(Error::ConnectTransport { .. }));
-        let is_heard = self.heard_millis.max(group.moments.newest().map(|newest| newest.at_millis)) >= Some(self.wanted_millis);
-        let has_arrived = up_to(group, self.wanted_millis).last().map(|moment| moment.id) <= group.moments.common;
+        let is_heard = self.heard_millis.max(group.points.newest().map(|newest| newest.at_millis)) >= Some(self.wanted_millis);
+        let has_arrived = up_to(group, self.wanted_millis).last().map(|point| point.id) <= group.points.common;
         group.is_delayed() && !(group.is_paused() || is_unreachable || (is_heard && has_arrived))
     }
 
@@ -57,11 +57,11 @@ impl Contact {
     /// just before it. Pure.
     ///
     /// # Errors
-    /// 400 with the cause, and the moments that can be chosen instead.
-    pub(super) fn check(&self, group: &Group, moment: &Moment, at_millis: i64) -> Result<Option<String>> {
-        let next = group.moments.kept.iter().find(|next| next.id > moment.id);
-        let heard = moment.at_millis.max(self.heard_millis.unwrap_or(i64::MIN));
-        let cause = match (moment.gap_from_millis.filter(|from| at_millis >= *from), next) {
+    /// 400 with the cause, and the consistent points that can be chosen instead.
+    pub(super) fn check(&self, group: &Group, point: &ConsistentPoint, at_millis: i64) -> Result<Option<String>> {
+        let next = group.points.kept.iter().find(|next| next.id > point.id);
+        let heard = point.at_millis.max(self.heard_millis.unwrap_or(i64::MIN));
+        let cause = match (point.gap_from_millis.filter(|from| at_millis >= *from), next) {
             (Some(from), _) => format!("its leader was not heard from [{}] on, or gave up what it wrote then", iso_time(from)),
             (None, Some(_)) => return Ok(None),
             (None, None) if self.wanted_millis <= heard => return Ok(None),
@@ -80,7 +80,7 @@ impl Contact {
              choose one with [moment], or promote without a target to open all that has arrived",
             group.name,
             iso_time(at_millis),
-            label(moment)
+            label(point)
         )))
     }
 }
@@ -91,13 +91,13 @@ mod tests {
     use std::time::Duration;
     use tandem_common::IndexUuid;
 
-    /// A delayed group with moments at these seconds, each with the second from which a gap follows it.
-    fn group(moments: &[(i64, Option<i64>)]) -> Group {
+    /// A delayed group with consistent points at these seconds, each with the second from which a gap follows it.
+    fn group(points: &[(i64, Option<i64>)]) -> Group {
         let mut group = Group::default();
         group.options.apply_delay = Duration::from_secs(60);
-        for (id, (at, gap)) in (1..).zip(moments) {
+        for (id, (at, gap)) in (1..).zip(points) {
             let gap_from_millis = gap.map(|gap| gap * 1_000);
-            group.moments.kept.push(Arc::new(Moment { id, at_millis: at * 1_000, gap_from_millis, ..Moment::default() }));
+            group.points.kept.push(Arc::new(ConsistentPoint { id, at_millis: at * 1_000, gap_from_millis, ..ConsistentPoint::default() }));
         }
         group
     }
@@ -105,11 +105,11 @@ mod tests {
     #[test]
     fn a_silence_is_a_gap_only_if_the_leader_has_changed_in_it() {
         let group = group(&[(10, None)]);
-        let changed = NewMoment { at_millis: 100_000, gone: vec![IndexUuid("a".into())], ..NewMoment::default() };
+        let changed = NewPoint { at_millis: 100_000, gone: vec![IndexUuid("a".into())], ..NewPoint::default() };
         assert_eq!(gap_before(&group, &changed, None), Some(12_000));
         assert_eq!(gap_before(&group, &changed, Some(50_000)), Some(52_000));
         assert_eq!(gap_before(&group, &changed, Some(99_000)), None, "an idle leader");
-        assert_eq!(gap_before(&group, &NewMoment { gone: Vec::new(), ..changed }, None), None);
+        assert_eq!(gap_before(&group, &NewPoint { gone: Vec::new(), ..changed }, None), None);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The loop on the cluster manager that releases the moments of delayed groups when they are due.
+//! The loop on the cluster manager that releases the consistent points of delayed groups when they are due.
 
 use super::status::primaries;
 use std::sync::Arc;
@@ -8,8 +8,8 @@ use tandem_common::{Action, Context, Result, SeqNo, Subject, log};
 use tandem_following::CcrServices;
 use tandem_following::follower::listing;
 use tandem_state::command::Command;
-use tandem_state::command::delay::{DelayCommand, LevelCeilings, ReleaseMoment};
-use tandem_state::groups::{Group, Moment};
+use tandem_state::command::delay::{DelayCommand, LevelCeilings, ReleasePoint};
+use tandem_state::groups::{ConsistentPoint, Group};
 use tandem_state::{ClusterState, ReplicationEntry};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/group/release");
@@ -71,7 +71,7 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
     for (uuid, journal) in state.delays.journals.iter().filter(|(_, journal)| !journal.is_levelled) {
         let Some(index) = state.index_by_uuid(uuid).filter(|index| index.all_shards_have_started()) else { continue };
         if (0..index.number_of_shards()).all(|shard| state.ceiling(index, shard).is_some()) {
-            waiting.push((index, journal.first_moment));
+            waiting.push((index, journal.first_point));
         }
     }
     if waiting.is_empty() {
@@ -80,36 +80,42 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
     let uuids = waiting.iter().map(|(index, _)| index.uuid.clone()).collect();
     let primaries = primaries(services, context, state, uuids).await;
     let mut commands = Vec::new();
-    for (index, first_moment) in waiting {
+    for (index, first_point) in waiting {
         let stats = (0..index.number_of_shards()).map(|shard| primaries.get(&(index.uuid.clone(), shard)));
         let checkpoints: Option<Vec<SeqNo>> = stats.map(|stats| stats?.held.and(Some(SeqNo(stats?.global_checkpoint)))).collect();
         let follower = index.uuid.clone();
-        commands.extend(checkpoints.map(|checkpoints| DelayCommand::LevelCeilings(LevelCeilings { follower, first_moment, checkpoints })));
+        commands.extend(checkpoints.map(|checkpoints| DelayCommand::LevelCeilings(LevelCeilings { follower, first_point, checkpoints })));
     }
     commands
 }
 
 async fn reconcile_group(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_delayed() {
-        return match group.moments.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
+        return match group.points.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
             Some(due) => release(services, context, state, group, Some(due)).await,
             None => Ok(()),
         };
     }
     let has_journal = |(_, entry): &(&String, &Arc<ReplicationEntry>)| state.delays.journals.contains_key(&entry.follower_uuid);
-    if group.moments.released.is_some() || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal)) {
+    if group.points.released.is_some() || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal)) {
         log::info!(group = group.name, "the delay has ended, and all delayed operations are applied");
         return release(services, context, state, group, None).await;
     }
     Ok(())
 }
 
-/// Releases a moment, or all held operations. A follower is deleted only if the leader confirms now that its index is gone, because a
-/// moment also omits an index that has become hidden.
-async fn release(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, due: Option<&Arc<Moment>>) -> Result<()> {
+/// Releases a consistent point, or all held operations. A follower is deleted only if the leader confirms now that its index is gone, because a
+/// consistent point also omits an index that has become hidden.
+async fn release(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    group: &Group,
+    due: Option<&Arc<ConsistentPoint>>,
+) -> Result<()> {
     let mut deleted = Vec::new();
-    if let Some(moment) = due.or(group.moments.newest()) {
-        for (name, entry) in missing_at(state, group, moment) {
+    if let Some(point) = due.or(group.points.newest()) {
+        for (name, entry) in missing_at(state, group, point) {
             match listing::of_leader(services, entry).await.map(|there| listing::is_deleted(&there, entry)) {
                 Ok(true) => deleted.push((name, entry.follower_uuid.clone())),
                 Ok(false) => {}
@@ -122,26 +128,30 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
         }
     }
     let uuids: Vec<_> = deleted.iter().map(|(_, uuid)| uuid.clone()).collect();
-    let command = ReleaseMoment {
+    let command = ReleasePoint {
         group: group.name.clone(),
         epoch: group.epoch,
-        moment: due.map(|due| due.id),
+        point: due.map(|due| due.id),
         highest_op_terms: tandem_following::retired::op_terms(services, context, uuids.clone()).await,
         deleted: uuids,
     };
-    services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleaseMoment(command)))).await?;
+    services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleasePoint(command)))).await?;
     for (index, _) in deleted {
         log::warn!(group = group.name, index, "the deletion of the leader index is released, and its follower is deleted");
     }
     Ok(())
 }
 
-/// Returns the members of a group whose leader index is in an earlier moment, but not in `moment` or any later one. Pure.
-pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Moment) -> Vec<(&'a String, &'a Arc<ReplicationEntry>)> {
+/// Returns the members of a group whose leader index is in an earlier consistent point, but not in `moment` or any later one. Pure.
+pub(super) fn missing_at<'a>(
+    state: &'a ClusterState,
+    group: &Group,
+    point: &ConsistentPoint,
+) -> Vec<(&'a String, &'a Arc<ReplicationEntry>)> {
     let mut members = state.followers_of(group);
     members.retain(|(_, entry)| {
-        let last = group.moments.kept.iter().rev().find(|kept| kept.indices.contains_key(&entry.leader_uuid));
-        last.is_some_and(|last| last.id < moment.id)
+        let last = group.points.kept.iter().rev().find(|kept| kept.indices.contains_key(&entry.leader_uuid));
+        last.is_some_and(|last| last.id < point.id)
     });
     members
 }

@@ -1,4 +1,4 @@
-//! Plans a promotion to an earlier state: which moment, which indices, and the last operation that each shard keeps.
+//! Plans a promotion to an earlier state: which consistent point, which indices, and the last operation that each shard keeps.
 //!
 //! A shard can be truncated only between its global checkpoint and the end of its translog, so both are fetched from the primaries. The
 //! plan is then a pure function. The promotion checks again that no release has gone past the planned point.
@@ -14,14 +14,14 @@ use tandem_shard::ShardStats;
 use tandem_state::alter::{final_name, is_staged};
 use tandem_state::command::delay::PromotionTarget;
 use tandem_state::delay::LeaderDeletion;
-use tandem_state::groups::{Group, Moment};
+use tandem_state::groups::{ConsistentPoint, Group};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// How often primaries that did not answer are asked again.
 const PRIMARY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a request waits for a moment that shows a deletion. The leader may have acknowledged the deletion only just now.
 const DELETION_WAIT: Duration = Duration::from_secs(3);
-/// If the moment for a deletion, or for a time of a lost leader, cannot be opened, one that is at most this much older is taken instead.
+/// If the consistent point for a deletion, or for a time of a lost leader, cannot be opened, one that is at most this much older is taken instead.
 const FALLBACK_MILLIS: u64 = 10_000;
 
 /// The state in which a promotion opens its indices.
@@ -29,8 +29,8 @@ const FALLBACK_MILLIS: u64 = 10_000;
 pub enum Target {
     /// The last moment up to this time, in epoch milliseconds of the leader's wall clock.
     At(i64),
-    /// The moment with this id.
-    Moment(u64),
+    /// The consistent point with this id.
+    ConsistentPoint(u64),
     /// The last moment before this index was deleted on the leader.
     BeforeDeletionOf(String),
     /// The last operation to keep, by shard, of a single index. Other shards keep all that they have received.
@@ -46,7 +46,7 @@ pub struct Plan {
     pub way_back: PromotionTarget,
     /// The follower indices to open, by their present names.
     pub indices: Vec<String>,
-    /// The time of the moment, in epoch milliseconds.
+    /// The time of the consistent point, in epoch milliseconds.
     pub at_millis: Option<i64>,
     /// What each index loses.
     pub cuts: Vec<IndexCut>,
@@ -82,7 +82,7 @@ pub struct ShardCut {
 ///
 /// # Errors
 /// 400 if the group has no delay, or the target is released already, has not arrived or is a time at which the leader was not
-/// heard; 404 for an unknown group, index, moment or
+/// heard; 404 for an unknown group, index, consistent point or
 /// deletion; 503 if a primary is still not active after `primary_wait`.
 #[tandem_common::boxed]
 pub async fn plan(
@@ -146,8 +146,8 @@ struct Member<'a> {
 impl<'a> Member<'a> {
     /// Whether it is the new index of an alter that had switched at `moment`, or else has switched by now. It keeps its staged name here
     /// while the delay holds back the old index.
-    fn has_switched(&self, moment: Option<&Arc<Moment>>) -> bool {
-        let position = moment.and_then(|moment| moment.indices.get(&self.entry.leader_uuid));
+    fn has_switched(&self, point: Option<&Arc<ConsistentPoint>>) -> bool {
+        let position = point.and_then(|point| point.indices.get(&self.entry.leader_uuid));
         self.index.is_staged() && !is_staged(position.map_or(&self.entry.leader_index, |position| &position.name))
     }
 
@@ -157,10 +157,10 @@ impl<'a> Member<'a> {
     }
 
     /// Returns the name that a promotion to `moment`, or else to the newest state, gives it.
-    fn name_at(&self, moment: Option<&Arc<Moment>>) -> &'a str {
-        if self.has_switched(moment) {
+    fn name_at(&self, point: Option<&Arc<ConsistentPoint>>) -> &'a str {
+        if self.has_switched(point) {
             final_name(&self.index.name)
-        } else if moment.is_some() {
+        } else if point.is_some() {
             self.index.wanted_name()
         } else {
             &self.index.name
@@ -181,15 +181,15 @@ struct Planner<'a> {
 
 impl<'a> Planner<'a> {
     fn plan(&self, target: &Target) -> Result<Plan> {
-        let (name, kept) = (&self.group.name, &self.group.moments.kept);
+        let (name, kept) = (&self.group.name, &self.group.points.kept);
         if *target != Target::Received && !self.group.is_delayed() {
             return Err(Error::illegal_argument(format!("replication group [{name}] has no [apply_delay], so it holds nothing back")));
         }
         match target {
             Target::Received => self.received(&self.chosen(None)?, None),
             Target::SeqNo(seq_nos) => self.at_seq_nos(seq_nos),
-            Target::Moment(id) => match self.group.moments.get(*id) {
-                Some(moment) => self.at_moment(moment),
+            Target::ConsistentPoint(id) => match self.group.points.get(*id) {
+                Some(point) => self.at_point(point),
                 None => Err(Error::ResourceNotFound {
                     reason: format!("replication group [{name}] has no consistent point [{id}]; {}", self.range()),
                 }),
@@ -212,35 +212,35 @@ impl<'a> Planner<'a> {
     }
 
     fn range(&self) -> String {
-        match (self.group.moments.kept.first(), self.group.moments.newest()) {
+        match (self.group.points.kept.first(), self.group.points.newest()) {
             (Some(first), Some(last)) => format!("it has some from {} to {}", label(first), label(last)),
             _ => "it has none yet".to_owned(),
         }
     }
 
     /// Returns the members that the request names and that the leader had at `moment`.
-    fn chosen(&self, moment: Option<&Arc<Moment>>) -> Result<Vec<Member<'a>>> {
+    fn chosen(&self, point: Option<&Arc<ConsistentPoint>>) -> Result<Vec<Member<'a>>> {
         let state = self.state;
         let mut members = Vec::new();
         for (name, entry) in state.followers_of(self.group) {
             let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && index.all_shards_have_started()) else {
                 continue;
             };
-            if moment.is_none_or(|moment| moment.indices.contains_key(&entry.leader_uuid)) {
+            if point.is_none_or(|point| point.indices.contains_key(&entry.leader_uuid)) {
                 members.push(Member { index, entry });
             }
         }
-        if moment.is_none() {
+        if point.is_none() {
             let new_indices: Vec<Member<'a>> = members.iter().copied().filter(|member| member.index.is_staged()).collect();
             members.retain(|member| !new_indices.iter().any(|new| member.is_replaced_by(new)));
         }
-        // A name refers to the index that had that name at the moment.
+        // A name refers to the index that had that name at the consistent point.
         let is_named = |asked: &String, member: &Member<'_>| {
-            let name = member.name_at(moment);
-            let is_provisional = is_staged(name) || (moment.is_none() && member.index.is_held());
+            let name = member.name_at(point);
+            let is_provisional = is_staged(name) || (point.is_none() && member.index.is_held());
             *asked == member.index.name || (!is_provisional && names::matches(asked, name))
         };
-        let when = moment.map(|moment| format!(" at consistent point [{}]", moment.id)).unwrap_or_default();
+        let when = point.map(|point| format!(" at consistent point [{}]", point.id)).unwrap_or_default();
         let group = &self.group.name;
         if let Some(asked) = self.asked.iter().find(|asked| !members.iter().any(|member| is_named(asked, member))) {
             return Err(Error::ResourceNotFound { reason: format!("replication group [{group}] has no index [{asked}]{when}") });
@@ -252,53 +252,53 @@ impl<'a> Planner<'a> {
         Ok(members)
     }
 
-    fn received(&self, chosen: &[Member<'a>], moment: Option<&Arc<Moment>>) -> Result<Plan> {
-        self.assemble(moment, chosen.iter().map(|member| (*member, vec![None; member.index.shards.len()])).collect())
+    fn received(&self, chosen: &[Member<'a>], point: Option<&Arc<ConsistentPoint>>) -> Result<Plan> {
+        self.assemble(point, chosen.iter().map(|member| (*member, vec![None; member.index.shards.len()])).collect())
     }
 
     /// Plans for the last moment up to a time. An older one is taken only if the leader is silent: otherwise the rest can still arrive.
     fn at_time(&self, millis: i64) -> Result<Plan> {
-        let (name, moments) = (&self.group.name, coverage::up_to(self.group, millis));
+        let (name, points) = (&self.group.name, coverage::up_to(self.group, millis));
         let none =
             || Error::illegal_argument(format!("replication group [{name}] has no consistent point up to that time; {}", self.range()));
-        let last = moments.last().ok_or_else(none)?;
+        let last = points.last().ok_or_else(none)?;
         let warning = self.contact.check(self.group, last, millis)?;
         let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.is_running());
-        let mut plan = if is_running && self.contact.failure.is_some() { self.at_last_of(moments) } else { self.at_moment(last) }?;
+        let mut plan = if is_running && self.contact.failure.is_some() { self.at_last_of(points) } else { self.at_point(last) }?;
         plan.warnings.extend(warning);
         Ok(plan)
     }
 
-    /// Plans for the last of `moments`, or for one shortly before it if that cannot be opened.
-    fn at_last_of(&self, moments: &[Arc<Moment>]) -> Result<Plan> {
-        let Some((last, earlier)) = moments.split_last() else {
+    /// Plans for the last of `points`, or for one shortly before it if that cannot be opened.
+    fn at_last_of(&self, points: &[Arc<ConsistentPoint>]) -> Result<Plan> {
+        let Some((last, earlier)) = points.split_last() else {
             return Err(Error::internal("there is no consistent point to choose from"));
         };
-        self.at_moment(last).or_else(|error| {
+        self.at_point(last).or_else(|error| {
             let may_pass = matches!(error, Error::IllegalArgument { .. });
-            let near = earlier.iter().rev().take_while(|moment| may_pass && last.heard_millis - moment.heard_millis <= FALLBACK_MILLIS);
-            let Some(mut plan) = near.map(|moment| self.at_moment(moment)).find_map(Result::ok) else { return Err(error) };
+            let near = earlier.iter().rev().take_while(|point| may_pass && last.heard_millis - point.heard_millis <= FALLBACK_MILLIS);
+            let Some(mut plan) = near.map(|point| self.at_point(point)).find_map(Result::ok) else { return Err(error) };
             plan.warnings.push(format!("an earlier consistent point is opened, which lacks acknowledged writes: {error}"));
             Ok(plan)
         })
     }
 
-    fn at_moment(&self, moment: &Arc<Moment>) -> Result<Plan> {
+    fn at_point(&self, point: &Arc<ConsistentPoint>) -> Result<Plan> {
         let mut cuts = Vec::new();
-        for member in self.chosen(Some(moment))? {
-            cuts.push((member, self.cut_points_at(member, moment)?));
+        for member in self.chosen(Some(point))? {
+            cuts.push((member, self.cut_points_at(member, point)?));
         }
-        let mut plan = self.assemble(Some(moment), cuts)?;
-        plan.warnings.extend(self.lacking(moment, &plan));
+        let mut plan = self.assemble(Some(point), cuts)?;
+        plan.warnings.extend(self.lacking(point, &plan));
         Ok(plan)
     }
 
-    /// Names the indices of a moment that a plan opens without all their operations, or that a promotion of the whole group cannot open.
-    fn lacking(&self, moment: &Moment, plan: &Plan) -> Vec<String> {
+    /// Names the indices of a consistent point that a plan opens without all their operations, or that a promotion of the whole group cannot open.
+    fn lacking(&self, point: &ConsistentPoint, plan: &Plan) -> Vec<String> {
         let members = self.state.followers_of(self.group).into_iter().filter(|(name, _)| plan.indices.contains(name));
         let opened: BTreeMap<&IndexUuid, &IndexUuid> = members.map(|(_, entry)| (&entry.leader_uuid, &entry.follower_uuid)).collect();
         let mut warnings = Vec::new();
-        for (leader, position) in &moment.indices {
+        for (leader, position) in &point.indices {
             let is_short = |follower: &IndexUuid| {
                 let received = |shard: u32| self.primaries.get(&(follower.clone(), shard)).map(|stats| stats.max_seq_no);
                 (0u32..).zip(&position.checkpoints).any(|(shard, wanted)| received(shard) < Some(wanted.0))
@@ -316,18 +316,18 @@ impl<'a> Planner<'a> {
         warnings
     }
 
-    fn cut_points_at(&self, member: Member<'a>, moment: &Moment) -> Result<CutPoints> {
+    fn cut_points_at(&self, member: Member<'a>, point: &ConsistentPoint) -> Result<CutPoints> {
         let Member { index, entry } = member;
         let refuse =
-            |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at consistent point [{}]: {why}", index.name, moment.id));
-        if is_resynced_since(self.state, index, moment) {
+            |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at consistent point [{}]: {why}", index.name, point.id));
+        if is_resynced_since(self.state, index, point) {
             return Err(refuse("it has had a delta resync since"));
         }
-        let now = self.group.moments.newest().and_then(|newest| newest.indices.get(&entry.leader_uuid));
+        let now = self.group.points.newest().and_then(|newest| newest.indices.get(&entry.leader_uuid));
         let mut cut_points = CutPoints::new();
         for shard in 0..index.number_of_shards() {
             let received = SeqNo(self.stats(index, shard)?.max_seq_no);
-            cut_points.push(match moment.seq_no(&entry.leader_uuid, shard) {
+            cut_points.push(match point.seq_no(&entry.leader_uuid, shard) {
                 // A deleted index receives no further operations, so it keeps what it has.
                 Some(cut_at) if now.is_none() && cut_at > received => None,
                 Some(cut_at) if cut_at > received => return Err(refuse(&self.why_not_received(entry, shard, received, cut_at))),
@@ -344,7 +344,7 @@ impl<'a> Planner<'a> {
         if !entry.is_running() {
             why += &format!(", and is paused ({})", entry.reason);
         }
-        if let Some(common) = self.group.moments.common() {
+        if let Some(common) = self.group.points.common() {
             why += &format!(". The newest consistent point that has arrived completely is {}", label(common));
         }
         why
@@ -363,15 +363,15 @@ impl<'a> Planner<'a> {
             self.stats(index, *shard)?;
             *cut_at = Some(self.checked(index, *shard, SeqNo(*seq_no)).map_err(|why| refuse(&why))?);
         }
-        // Use the metadata of the first moment that includes all these operations, because it has their mapping.
-        let first_moment = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_moment);
-        let has_all = |moment: &&Arc<Moment>| {
+        // Use the metadata of the first consistent point that includes all these operations, because it has their mapping.
+        let first_point = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_point);
+        let has_all = |point: &&Arc<ConsistentPoint>| {
             let has =
-                |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && moment.seq_no(&member.entry.leader_uuid, shard) >= *cut_at;
-            moment.id >= first_moment && (0u32..).zip(&cut_points).all(has)
+                |(shard, cut_at): (u32, &Option<SeqNo>)| cut_at.is_some() && point.seq_no(&member.entry.leader_uuid, shard) >= *cut_at;
+            point.id >= first_point && (0u32..).zip(&cut_points).all(has)
         };
-        let moment = self.group.moments.kept.iter().find(has_all);
-        self.assemble(moment, vec![(member, cut_points)])
+        let point = self.group.points.kept.iter().find(has_all);
+        self.assemble(point, vec![(member, cut_points)])
     }
 
     fn stats(&self, index: &IndexMetadata, shard: u32) -> Result<&'a ShardStats> {
@@ -392,15 +392,14 @@ impl<'a> Planner<'a> {
         Ok(cut_at)
     }
 
-    fn assemble(&self, moment: Option<&Arc<Moment>>, cuts: Vec<(Member<'a>, CutPoints)>) -> Result<Plan> {
-        let way_back =
-            PromotionTarget { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), cut_points: BTreeMap::new() };
-        let mut plan = Plan { way_back, at_millis: moment.map(|moment| moment.at_millis), ..Plan::default() };
+    fn assemble(&self, point: Option<&Arc<ConsistentPoint>>, cuts: Vec<(Member<'a>, CutPoints)>) -> Result<Plan> {
+        let way_back = PromotionTarget { point: point.map(|point| point.id), partial: !self.asked.is_empty(), cut_points: BTreeMap::new() };
+        let mut plan = Plan { way_back, at_millis: point.map(|point| point.at_millis), ..Plan::default() };
         for (member, cut_points) in cuts {
             let index = member.index;
-            let name = member.name_at(moment);
+            let name = member.name_at(point);
             // An index that is opened under a staged name is dropped, as the remains of an abandoned alter.
-            let stays_staged = is_staged(name) || (index.is_staged() && moment.is_none() && member.entry.is_marked_deleted());
+            let stays_staged = is_staged(name) || (index.is_staged() && point.is_none() && member.entry.is_marked_deleted());
             if stays_staged && !self.asked.is_empty() {
                 return Err(Error::illegal_argument(format!(
                     "[{}] was altered, and its new index does not exist at that point; choose a time with [at], or [before_deletion_of]",

@@ -8,7 +8,7 @@ use tandem_common::{Context, IndexUuid};
 use tandem_following::CcrServices;
 use tandem_following::sections::DelayStatus;
 use tandem_shard::ShardStats;
-use tandem_state::groups::{Group, Moment};
+use tandem_state::groups::{ConsistentPoint, Group};
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The statistics of primaries, by follower index and shard.
@@ -48,18 +48,18 @@ async fn describe(
     uuids: Vec<IndexUuid>,
 ) -> DelayStatus {
     let primaries = primaries(services, context, state, uuids.clone()).await;
-    // A moment may have been released meanwhile, and the primaries would seem to be ahead of the earlier state.
+    // A consistent point may have been released meanwhile, and the primaries would seem to be ahead of the earlier state.
     let latest = services.cluster.state();
     let state: &ClusterState = &latest;
     let group = group.map(|group| state.groups.get(&group.name).map_or(group, Arc::as_ref));
-    let missing = group.and_then(|group| Some(missing_at(state, group, group.moments.newest()?))).unwrap_or_default();
+    let missing = group.and_then(|group| Some(missing_at(state, group, group.points.newest()?))).unwrap_or_default();
     let held_deletions: Vec<String> =
         missing.into_iter().filter(|(_, entry)| uuids.contains(&entry.follower_uuid)).map(|(name, _)| name.clone()).collect();
     let (earliest, resynced) = group.map(|group| reach(state, group, &uuids, &primaries)).unwrap_or_default();
     let held = || primaries.values().filter_map(|stats| stats.held);
     DelayStatus {
         apply_delay: group.map(|group| group.options.apply_delay),
-        released: group.and_then(|group| group.moments.released()).cloned(),
+        released: group.and_then(|group| group.points.released()).cloned(),
         earliest,
         resynced,
         held_operations: held().map(|held| held.operations).sum(),
@@ -68,34 +68,35 @@ async fn describe(
     }
 }
 
-/// Returns the oldest moment at which these indices can be opened, and the names of those that are past the oldest kept one. Pure.
-fn reach(state: &ClusterState, group: &Group, uuids: &[IndexUuid], primaries: &Primaries) -> (Option<Arc<Moment>>, Vec<String>) {
-    let Some(oldest) = group.moments.kept.first() else { return (None, Vec::new()) };
+/// Returns the oldest consistent point at which these indices can be opened, and the names of those that are past the oldest kept one. Pure.
+fn reach(state: &ClusterState, group: &Group, uuids: &[IndexUuid], primaries: &Primaries) -> (Option<Arc<ConsistentPoint>>, Vec<String>) {
+    let Some(oldest) = group.points.kept.first() else { return (None, Vec::new()) };
     let indices: Vec<&IndexMetadata> = uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).map(Arc::as_ref).collect();
-    // The node of a primary may apply a release before this one does, so being as far as the due moment is no sign of a copy.
-    let due = group.moments.due(group.options.apply_delay).filter(|_| !group.is_paused());
+    // The node of a primary may apply a release before this one does, so being as far as the due consistent point is no sign of a copy.
+    let due = group.points.due(group.options.apply_delay).filter(|_| !group.is_paused());
     let is_ahead = |index: &IndexMetadata| {
-        group.is_delayed() && [oldest, due.unwrap_or(oldest)].into_iter().all(|moment| is_past(state, index, moment, primaries))
+        group.is_delayed() && [oldest, due.unwrap_or(oldest)].into_iter().all(|point| is_past(state, index, point, primaries))
     };
     let lost = indices.iter().filter(|index| is_resynced_since(state, index, oldest) || is_ahead(index));
     let mut resynced: Vec<String> = lost.map(|index| index.name.clone()).collect();
     resynced.sort();
-    let is_lost =
-        |moment: &Moment| indices.iter().any(|index| is_resynced_since(state, index, moment) || is_past(state, index, moment, primaries));
-    (group.moments.kept.iter().find(|moment| resynced.is_empty() || !is_lost(moment)).cloned(), resynced)
+    let is_lost = |point: &ConsistentPoint| {
+        indices.iter().any(|index| is_resynced_since(state, index, point) || is_past(state, index, point, primaries))
+    };
+    (group.points.kept.iter().find(|point| resynced.is_empty() || !is_lost(point)).cloned(), resynced)
 }
 
 /// Whether a delta resync has brought an index to a later state of its leader, so that `moment` does not apply to it.
-pub(super) fn is_resynced_since(state: &ClusterState, index: &IndexMetadata, moment: &Moment) -> bool {
-    state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.first_moment > moment.id)
+pub(super) fn is_resynced_since(state: &ClusterState, index: &IndexMetadata, point: &ConsistentPoint) -> bool {
+    state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.first_point > point.id)
 }
 
 /// Whether a shard of an index has applied, or was copied with, operations that `moment` lacks.
-fn is_past(state: &ClusterState, index: &IndexMetadata, moment: &Moment, primaries: &Primaries) -> bool {
+fn is_past(state: &ClusterState, index: &IndexMetadata, point: &ConsistentPoint, primaries: &Primaries) -> bool {
     let Some(entry) = state.replications.get(&index.name) else { return false };
     (0..index.number_of_shards()).any(|shard| {
         let applied = primaries.get(&(index.uuid.clone(), shard)).and_then(|stats| last_applied(state, index, shard, stats));
-        moment.seq_no(&entry.leader_uuid, shard).zip(applied).is_some_and(|(cut_at, applied)| cut_at.0 < applied)
+        point.seq_no(&entry.leader_uuid, shard).zip(applied).is_some_and(|(cut_at, applied)| cut_at.0 < applied)
     })
 }
 

@@ -109,7 +109,7 @@ pub(super) fn is_absent(state: &ClusterState, follower: &str) -> bool {
 
 /// Whether the record of the lead names this incarnation, or, if it names none, a person has just kept this cluster.
 fn is_chosen(state: &ClusterState, group: &Group) -> bool {
-    match state.seat(&group.name).and_then(|seat| seat.record().incarnations.get(seat.me).map(|named| named.mark.id)) {
+    match state.candidacy(&group.name).and_then(|candidacy| candidacy.record().incarnations.get(candidacy.me).map(|named| named.mark.id)) {
         Some(id) => id == state.incarnations.current().id,
         None => clock::wall_millis().abs_diff(state.incarnations.kept_millis) < KEPT_FOR_MILLIS,
     }

@@ -1,6 +1,6 @@
 //! The task that takes the metadata of a followed group. It runs on the cluster manager, and belongs to one epoch of its group.
 
-use super::super::{moment_task, submit};
+use super::super::{point_task, submit};
 use super::awaited::{give_up_absent, has_outsider};
 use super::compare::needs_repair;
 use super::plan::{Plan, plan};
@@ -43,8 +43,8 @@ pub(in crate::group) async fn run(services: &CcrServices, name: &str) {
         let Ok(group) = state.followed_group(name) else { return };
         let outcome = round(services, &state, group, &mut cursor).await;
         let failure = outcome.as_ref().err();
-        moment_task::note_metadata_failure(services, name, failure.cloned());
-        // The task of the moments reports a leader that cannot be reached.
+        point_task::note_metadata_failure(services, name, failure.cloned());
+        // The task of the consistent points reports a leader that cannot be reached.
         let message = failure.filter(|error| !error.is_retryable()).map(Error::to_string);
         if let Some(error) = message.as_ref().filter(|_| message != logged) {
             log::warn!(group = name, error, "cannot take the metadata of a group");

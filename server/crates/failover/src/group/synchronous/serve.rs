@@ -119,7 +119,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
             if state.is_follower_complete(index, &follower.cluster_uuid) || group.is_some_and(|group| state.is_unwritten(group, index)) {
                 return Ok(());
             }
-            return services.cluster.wait_until_no_heir(context, &index.name, &follower.cluster_uuid).await;
+            return services.cluster.wait_until_not_in_sync(context, &index.name, &follower.cluster_uuid).await;
         }
         log::warn!(index = index.name, follower = follower.cluster_name, "a synchronous follower is replacing its copy");
         state = services.cluster.submit(context, command(SynchronousCommand::SetFollowerParts(changes))).await?;

@@ -65,7 +65,7 @@ impl Change {
         let falls_back = options.synchronous && choice == Some(WithoutStandby::Continue);
         options.alone_after.limit = falls_back.then(|| before.options.alone_after.limit.unwrap_or(ALONE_AFTER));
         // The voters say whether there is failover. A request that was cut off may have stored only the wish for it.
-        let record = state.seat(GROUP).map(|seat| seat.record());
+        let record = state.candidacy(GROUP).map(|candidacy| candidacy.record());
         let has_failover = request.witness.as_ref().is_none_or(|witness| {
             record.is_some_and(|record| record.is_automatic() && record.terms.rejoin && record.terms.witness.uuid == witness.cluster_uuid)
         });

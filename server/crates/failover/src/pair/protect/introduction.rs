@@ -117,7 +117,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
             peer: own.peer.clone(),
             is_followed: own.is_followed(),
             promotions: own.promotions,
-            has_witness: state.seat(GROUP).is_some(),
+            has_witness: state.candidacy(GROUP).is_some(),
         }),
     };
     Ok(Introduction {

@@ -58,7 +58,7 @@ pub struct LostIndex {
     pub counts: Counts,
     /// The lines of its files that are damaged.
     pub unreadable_lines: u64,
-    /// Whether a delayed follower has given some up, which a promotion to an earlier moment does on purpose.
+    /// Whether a delayed follower has given some up, which a promotion to an earlier consistent point does on purpose.
     pub is_rolled_back: bool,
     /// When the newest file was written, in epoch milliseconds.
     pub saved_at_millis: i64,

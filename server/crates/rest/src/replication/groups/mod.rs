@@ -57,7 +57,7 @@ pub(super) fn routes() -> Vec<Route> {
             promote,
         ),
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_status", STATUS, &[&["verbose"]], status),
-        Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_moments", STATUS, &[&["verbose"]], moments),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_moments", STATUS, &[&["verbose"]], points),
     ]
 }
 
@@ -143,7 +143,7 @@ async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
     Json::ok(&group_status_json(&status, two_leaders(&app, &call, Some(&status.group.name)), verbose))
 }
 
-async fn moments(app: App, call: Call) -> Result<Json<MomentsJson>> {
+async fn points(app: App, call: Call) -> Result<Json<MomentsJson>> {
     let verbose = call.params.bool("verbose", false)?;
     let (group, _) = group::get(&app.services, &call.context, call.value("name"))?;
     Json::ok(&MomentsJson::of(&app.services.cluster.state(), &group, verbose))

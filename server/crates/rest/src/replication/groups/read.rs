@@ -81,7 +81,7 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
     for field in optional_fields(call, PARSER)? {
         match field.name.as_str() {
             "at" => targets.push(Target::At(time(&field)?)),
-            "moment" => targets.push(Target::Moment(field.value.as_u64().ok_or_else(|| field.wrong_kind())?)),
+            "moment" => targets.push(Target::ConsistentPoint(field.value.as_u64().ok_or_else(|| field.wrong_kind())?)),
             "before_deletion_of" => targets.push(Target::BeforeDeletionOf(field.text()?)),
             "seq_no" => targets.push(Target::SeqNo(seq_nos(&field)?)),
             "accept_two_leaders" => request.accept_two_leaders = field.bool()?,

@@ -5,7 +5,7 @@ use super::super::failover::promotion_json;
 use super::super::lead::{failover_json, lead_json};
 use super::super::operations::peer_json;
 use super::super::retired::retired_json;
-use super::super::sections::{delay_json, group_synchronous_json, moment_label_json};
+use super::super::sections::{delay_json, group_synchronous_json, point_label_json};
 use super::super::status::{bare_status_json, status_json};
 use crate::framework::typed::{Named, error_json, failure_json, non_empty, response};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use tandem_failover::group::PromotedGroup;
 use tandem_failover::group::delay::{IndexCut, Plan, ShardCut};
 use tandem_following::api::ReplicationStatus;
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};
+use tandem_state::groups::{ConsistentPoint, Group, IndexPosition, Replacement};
 
 pub(super) fn joined_json(Joined { resynced, retired, replaced }: Joined) -> JoinedJson {
     JoinedJson { acknowledged: true, resynced: non_empty(resynced), retired: non_empty(retired), replaced: non_empty(replaced) }
@@ -98,7 +98,7 @@ fn group_progress_json(GroupStatus { group, progress, .. }: &GroupStatus) -> Gro
     let age_seconds = progress.age.map(|age| age.as_millis() as f64 / 1e3);
     let sources = |replacement: &Replacement| -> Vec<String> { replacement.sources.values().map(|source| source.index.clone()).collect() };
     GroupProgressJson {
-        common: group.moments.common().map(|common| CommonJson { moment: moment_label_json(common), age_seconds }),
+        common: group.points.common().map(|common| CommonJson { moment: point_label_json(common), age_seconds }),
         waiting_for: non_empty(progress.waiting_for.clone()),
         not_followed: non_empty(progress.not_followed.iter().map(|(name, why)| (name.clone(), error_json(why)))),
         replacing: non_empty(group.replacements.values().map(|replacement| (replacement.index.clone(), sources(replacement)))),
@@ -106,11 +106,12 @@ fn group_progress_json(GroupStatus { group, progress, .. }: &GroupStatus) -> Gro
     }
 }
 
-/// The moments of a group, oldest first.
+/// The consistent points of a group, oldest first.
 #[response]
 pub(super) struct MomentsJson {
     name: String,
-    moments: Vec<MomentJson>,
+    #[serde(rename = "moments")]
+    points: Vec<MomentJson>,
 }
 
 #[response]
@@ -127,22 +128,22 @@ struct MomentJson {
 
 impl MomentsJson {
     pub(super) fn of(state: &ClusterState, group: &Group, verbose: bool) -> Self {
-        let moments = &group.moments;
+        let points = &group.points;
         let deletions = state.leader_deletions(group);
         let local = |name: &str| group.rule.follower_of(name).unwrap_or_else(|| name.to_owned());
         let checkpoints = |index: &IndexPosition| -> Vec<i64> { index.checkpoints.iter().map(|checkpoint| checkpoint.0).collect() };
-        let one = |(position, moment): (usize, &Arc<Moment>)| {
+        let one = |(position, point): (usize, &Arc<ConsistentPoint>)| {
             let deleted = deletions.iter().filter(|deletion| deletion.position == position);
             MomentJson {
-                label: moment_label_json(moment),
-                common: Some(moment.id) <= moments.common,
-                released: Some(moment.id) <= moments.released,
+                label: point_label_json(point),
+                common: Some(point.id) <= points.common,
+                released: Some(point.id) <= points.released,
                 before_deletion_of: non_empty(deleted.map(|deletion| local(deletion.name))),
-                gap_from: moment.gap_from_millis.map(iso_time),
-                indices: verbose.then(|| moment.indices.values().map(|index| (local(&index.name), checkpoints(index))).collect()),
+                gap_from: point.gap_from_millis.map(iso_time),
+                indices: verbose.then(|| point.indices.values().map(|index| (local(&index.name), checkpoints(index))).collect()),
             }
         };
-        Self { name: group.name.clone(), moments: moments.kept.iter().enumerate().map(one).collect() }
+        Self { name: group.name.clone(), points: points.kept.iter().enumerate().map(one).collect() }
     }
 }
 
@@ -169,7 +170,7 @@ fn way_back_json(plan: &Plan) -> WayBackJson {
         shards: cut.shards.iter().enumerate().map(shard).collect(),
     };
     WayBackJson {
-        moment: plan.way_back.moment,
+        moment: plan.way_back.point,
         at: plan.at_millis.map(iso_time),
         dropped_operations: plan.cuts.iter().map(dropped).sum(),
         indices: plan.cuts.iter().map(|cut| (cut.name.clone(), index(cut))).collect(),

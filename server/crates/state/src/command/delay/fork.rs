@@ -7,13 +7,13 @@ use super::super::replication::stale;
 use super::super::shards::metadata_of;
 use super::journal;
 use crate::delay::LeaderFork;
-use crate::groups::Moment;
+use crate::groups::ConsistentPoint;
 use crate::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, Result};
 
-/// Makes a delayed follower shard give up what it holds beyond a fork: operations, mappings, and the moments that name either.
+/// Makes a delayed follower shard give up what it holds beyond a fork: operations, mappings, and the consistent points that name either.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CrossFork {
     /// The follower index.
@@ -52,27 +52,27 @@ impl CrossFork {
         journal.metadata.extend(kept);
         // The leader's mapping covers every operation up to the fork, as the last version of a journal must.
         journal.add(&self.leader);
-        let first_moment = journal.first_moment;
-        self.void_moments(state, name, first_moment, &abandoned)?;
+        let first_point = journal.first_point;
+        self.void_points(state, name, first_point, &abandoned)?;
         journal::thin(state, name);
         Ok(())
     }
 
-    /// Drops the moments that lie beyond the fork. A moment does not say which history it is of, so that includes any that the leader has
+    /// Drops the consistent points that lie beyond the fork. A consistent point does not say which history it is of, so that includes any that the leader has
     /// taken since it forked.
-    fn void_moments(&self, state: &mut ClusterState, name: &str, first_moment: u64, abandoned: &[Arc<IndexMetadata>]) -> Result<()> {
+    fn void_points(&self, state: &mut ClusterState, name: &str, first_point: u64, abandoned: &[Arc<IndexMetadata>]) -> Result<()> {
         let Some(group) = state.group_of_follower(name).map(|group| group.name.clone()) else { return Ok(()) };
         let first_mapping = abandoned.iter().map(|known| known.mapping.version).min();
         let last_settings = abandoned.iter().map(|known| known.settings_version).max();
-        let is_beyond = |moment: &Moment| {
-            let names_abandoned = moment.indices.get(&self.leader.uuid).is_some_and(|index| {
+        let is_beyond = |point: &ConsistentPoint| {
+            let names_abandoned = point.indices.get(&self.leader.uuid).is_some_and(|index| {
                 first_mapping.is_some_and(|first| index.mapping_version >= first) && Some(index.versions.settings) <= last_settings
             });
-            moment.id >= first_moment && (names_abandoned || moment.seq_no(&self.leader.uuid, self.fork.shard) > Some(self.fork.seq_no))
+            point.id >= first_point && (names_abandoned || point.seq_no(&self.leader.uuid, self.fork.shard) > Some(self.fork.seq_no))
         };
         let group = state.group_mut(&group)?;
-        if group.moments.void(is_beyond) {
-            // A moment, a release or a promotion that is under way may build on a dropped moment.
+        if group.points.void(is_beyond) {
+            // A consistent point, a release or a promotion that is under way may build on a dropped consistent point.
             group.epoch += 1;
         }
         Ok(())

@@ -40,15 +40,16 @@ impl NoteMetadata {
 pub struct LevelCeilings {
     /// The follower index.
     pub follower: IndexUuid,
-    /// The journal's first moment as the submitter saw it, which a delta resync changes.
-    pub first_moment: u64,
+    /// The journal's first consistent point as the submitter saw it, which a delta resync changes.
+    #[serde(rename = "first_moment")]
+    pub first_point: u64,
     /// The global checkpoint of each primary.
     pub checkpoints: Vec<SeqNo>,
 }
 
 impl LevelCeilings {
     pub(super) fn apply(&self, state: &mut ClusterState) {
-        if let Some(journal) = state.journal_mut(&self.follower).filter(|journal| journal.first_moment == self.first_moment) {
+        if let Some(journal) = state.journal_mut(&self.follower).filter(|journal| journal.first_point == self.first_point) {
             journal.raise(&self.checkpoints);
             journal.is_levelled = true;
         }
@@ -67,8 +68,8 @@ pub(in crate::command) fn begin_holding(state: &mut ClusterState, name: &str) {
     settle_aliases(state, name);
 }
 
-/// Updates the journals of a group after it has stored a moment. `changed` is the leader's metadata that changed in that moment.
-pub(in crate::command) fn note_moment(state: &mut ClusterState, group: &str, changed: &[Arc<IndexMetadata>]) {
+/// Updates the journals of a group after it has stored a consistent point. `changed` is the leader's metadata that changed in that moment.
+pub(in crate::command) fn note_point(state: &mut ClusterState, group: &str, changed: &[Arc<IndexMetadata>]) {
     forget_deleted(state);
     names::give_free_names(state, group);
     for name in members(state, group) {
@@ -84,9 +85,9 @@ pub(in crate::command) fn note_moment(state: &mut ClusterState, group: &str, cha
     }
 }
 
-/// Starts the journal of an index that follows again. The moments that its group has by now may be of the history that it gave up.
+/// Starts the journal of an index that follows again. The consistent points that its group has by now may be of the history that it gave up.
 pub(in crate::command) fn note_following_again(state: &mut ClusterState, name: &str) {
-    let Some(first_moment) = state.group_of_follower(name).map(|group| group.moments.last_id + 1) else { return };
+    let Some(first_point) = state.group_of_follower(name).map(|group| group.points.last_id + 1) else { return };
     let Some(follower) =
         state.indices.get(name).filter(|_| state.feature_level >= feature_level::DELAY_ACROSS_FORKS).map(|index| index.uuid.clone())
     else {
@@ -98,16 +99,16 @@ pub(in crate::command) fn note_following_again(state: &mut ClusterState, name: &
     }
     begin_holding(state, name);
     if let Some(journal) = state.journal_mut(&follower) {
-        journal.first_moment = first_moment;
+        journal.first_point = first_point;
     }
 }
 
 /// Restarts the journal of a follower, because a delta resync brings `shards` to the leader's current state, possibly in another history.
 pub(in crate::command) fn note_resync(state: &mut ClusterState, name: &str, shards: &[u32]) {
     let Some(entry) = state.replications.get(name).cloned() else { return };
-    let first_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
+    let first_point = state.group_of_follower(name).map_or(0, |group| group.points.last_id + 1);
     let Some(journal) = state.journal_mut(&entry.follower_uuid) else { return };
-    journal.first_moment = first_moment;
+    journal.first_point = first_point;
     journal.ceilings.fill(SeqNo::NONE);
     journal.is_levelled = false;
     journal.forks.retain(|fork| !shards.contains(&fork.shard));
@@ -138,23 +139,23 @@ pub(super) fn forget_deleted(state: &mut ClusterState) {
     }
 }
 
-/// Keeps a journal within its bound: one version for each moment of the group, and two more.
+/// Keeps a journal within its bound: one version for each consistent point of the group, and two more.
 pub(super) fn thin(state: &mut ClusterState, name: &str) {
     let (Some(entry), Some(group)) = (state.replications.get(name).cloned(), state.group_of_follower(name).cloned()) else { return };
     if state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.metadata.len() > 2)
         && let Some(journal) = state.journal_mut(&entry.follower_uuid)
     {
-        journal.thin(group.moments.kept.iter().filter_map(|moment| moment.indices.get(&entry.leader_uuid)));
+        journal.thin(group.points.kept.iter().filter_map(|point| point.indices.get(&entry.leader_uuid)));
     }
 }
 
 /// Gives a delayed follower its released aliases. An index gets no aliases until its creation is released and it has its real name. An
-/// alias therefore covers the same indices as it did on the leader at the released moment.
+/// alias therefore covers the same indices as it did on the leader at the released consistent point.
 pub(in crate::command) fn settle_aliases(state: &mut ClusterState, name: &str) {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return };
     let Some(released) = state.delays.journals.get(&index.uuid).and_then(|journal| journal.metadata.first()).cloned() else { return };
-    let oldest = state.group_of_follower(name).and_then(|group| group.moments.kept.first());
-    if index.is_held() || oldest.is_some_and(|moment| !moment.indices.contains_key(&entry.leader_uuid)) {
+    let oldest = state.group_of_follower(name).and_then(|group| group.points.kept.first());
+    if index.is_held() || oldest.is_some_and(|point| !point.indices.contains_key(&entry.leader_uuid)) {
         metadata::drop_aliases(state, name);
     } else {
         metadata::take_aliases(state, name, &released);

@@ -1,6 +1,6 @@
 //! The commands of delayed followers, and the steps that a delay adds to the commands of groups.
 //!
-//! A delayed follower stores what its leader sends, but applies it only when a moment that includes it is released. Each shard has a
+//! A delayed follower stores what its leader sends, but applies it only when a consistent point that includes it is released. Each shard has a
 //! ceiling, the highest sequence number that it may apply. Metadata waits in the follower's [`crate::delay::Journal`]. One command
 //! releases both operations and metadata.
 
@@ -15,10 +15,10 @@ mod tests;
 use super::leader_metadata as metadata;
 pub use fork::CrossFork;
 pub use journal::{LevelCeilings, NoteMetadata};
-pub(in crate::command) use journal::{begin_holding, note_following_again, note_moment, note_resync, settle_aliases};
+pub(in crate::command) use journal::{begin_holding, note_following_again, note_point, note_resync, settle_aliases};
 pub use promotion::PromotionTarget;
 pub(in crate::command) use promotion::{begin_promotion, promote_held, stop_holding};
-pub use release::ReleaseMoment;
+pub use release::ReleasePoint;
 
 use super::Facts;
 use crate::ClusterState;
@@ -32,8 +32,9 @@ pub enum DelayCommand {
     NoteMetadata(NoteMetadata),
     /// Raises the ceilings of a new journal to cover the operations that are already applied.
     LevelCeilings(LevelCeilings),
-    /// Applies a group's operations, metadata and deletions up to a moment.
-    ReleaseMoment(ReleaseMoment),
+    /// Applies a group's operations, metadata and deletions up to a consistent point.
+    #[serde(rename = "ReleaseMoment")]
+    ReleasePoint(ReleasePoint),
     /// Applies the changed overrides of this follower index, which are not delayed.
     TakeOverrides(IndexUuid),
     /// Releases everything that this follower index holds back, because it is not in a delayed group.
@@ -52,7 +53,7 @@ impl DelayCommand {
                 command.apply(state);
                 Ok(())
             }
-            DelayCommand::ReleaseMoment(command) => {
+            DelayCommand::ReleasePoint(command) => {
                 let mut changed = state.clone();
                 command.apply(&mut changed, facts)?;
                 *state = changed;

@@ -20,12 +20,12 @@ pub(super) fn hide_if_held(state: &mut ClusterState, name: &str) {
 /// Renames the provisionally named members of a group whose real name is now free. If several wait for the same name, it goes to the one
 /// whose leader index is the oldest.
 pub(super) fn give_free_names(state: &mut ClusterState, group: &str) {
-    let Some(moments) = state.groups.get(group).map(|group| &group.moments) else { return };
+    let Some(points) = state.groups.get(group).map(|group| &group.points) else { return };
     let mut waiting: Vec<(usize, String, String)> = Vec::new();
     for name in members(state, group) {
         let (Some(index), Some(entry)) = (state.indices.get(&name), state.replications.get(&name)) else { continue };
         if (index.is_held() || (index.is_staged() && !is_staged(&entry.leader_index)))
-            && let Some(first) = moments.kept.iter().position(|moment| moment.indices.contains_key(&entry.leader_uuid))
+            && let Some(first) = points.kept.iter().position(|point| point.indices.contains_key(&entry.leader_uuid))
         {
             waiting.push((first, final_name(index.wanted_name()).to_owned(), name));
         }

@@ -1,11 +1,11 @@
-//! Promotion of a delayed group: each index gets the metadata of the chosen moment, and each shard a sequence number to truncate at.
+//! Promotion of a delayed group: each index gets the metadata of the chosen consistent point, and each shard a sequence number to truncate at.
 
 use super::super::{Facts, StopReplication};
 use super::{journal, metadata, names, release};
 use crate::ClusterState;
 use crate::alter::{final_name, is_staged};
 use crate::delay::{Cut, held_name};
-use crate::groups::{Group, Moment};
+use crate::groups::{ConsistentPoint, Group};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,8 +14,9 @@ use tandem_common::{Error, IndexUuid, Result, SeqNo, feature_level};
 /// The point in time to which the indices of a delayed group are promoted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PromotionTarget {
-    /// The moment whose metadata the indices get; `None` for the newest metadata.
-    pub moment: Option<u64>,
+    /// The consistent point whose metadata the indices get; `None` for the newest metadata.
+    #[serde(rename = "moment")]
+    pub point: Option<u64>,
     /// Whether only some indices are promoted, while the rest of the group keeps following.
     pub partial: bool,
     /// The last operation that each shard keeps, by follower index. A shard with `None` keeps everything that it has received, and its
@@ -41,7 +42,7 @@ impl Promotion {
 /// Ends the delay of the indices that `stops` will promote. On error, `state` may be partly changed, so the caller passes a copy.
 ///
 /// # Errors
-/// A release has passed the chosen moment or sequence number in the meantime.
+/// A release has passed the chosen consistent point or sequence number in the meantime.
 pub(in crate::command) fn begin_promotion(
     state: &mut ClusterState,
     facts: &mut Facts,
@@ -51,13 +52,13 @@ pub(in crate::command) fn begin_promotion(
 ) -> Result<Promotion> {
     let members = journal::members(state, group);
     let group = Arc::clone(state.followed_group(group)?);
-    let chosen = way_back.and_then(|way_back| way_back.moment);
+    let chosen = way_back.and_then(|way_back| way_back.point);
     if way_back.is_some_and(|way_back| !way_back.cut_points.is_empty() && !group.is_delayed()) {
         return Err(already_released(&group));
     }
-    let moment = match chosen {
-        Some(id) => Some(group.moments.get(id).ok_or_else(|| already_released(&group))?),
-        None => group.moments.newest(),
+    let point = match chosen {
+        Some(id) => Some(group.points.get(id).ok_or_else(|| already_released(&group))?),
+        None => group.points.newest(),
     };
     journal::forget_deleted(state);
     members.iter().for_each(|name| journal::begin_holding(state, name));
@@ -66,8 +67,8 @@ pub(in crate::command) fn begin_promotion(
         let name = &stop.follower_index;
         let cut_points = state.indices.get(name).and_then(|index| way_back?.cut_points.get(&index.uuid));
         cut(state, &group, stop, cut_points.map(Vec::as_slice).unwrap_or_default())?;
-        let exact = moment.filter(|_| chosen.is_some() && cut_points.is_some_and(|cut_points| cut_points.iter().all(Option::is_some)));
-        let renames = renames_of(state, name, moment.map(Arc::as_ref), chosen.is_none());
+        let exact = point.filter(|_| chosen.is_some() && cut_points.is_some_and(|cut_points| cut_points.iter().all(Option::is_some)));
+        let renames = renames_of(state, name, point.map(Arc::as_ref), chosen.is_none());
         open(state, facts, name, exact.map(Arc::as_ref), !renames.is_empty());
         promotion.renames.extend(renames);
         if state.feature_level >= feature_level::DELAY_ACROSS_FORKS && way_back.is_some_and(|way_back| way_back.partial) {
@@ -78,8 +79,8 @@ pub(in crate::command) fn begin_promotion(
         // An alias must not point to an index that the leader did not have at that moment.
         for name in members {
             let Some(leader) = state.replications.get(&name).map(|entry| entry.leader_uuid.clone()) else { continue };
-            let has = |moment: &Arc<Moment>| moment.indices.contains_key(&leader);
-            if group.is_delayed() && !moment.is_some_and(has) && group.moments.kept.iter().any(has) {
+            let has = |point: &Arc<ConsistentPoint>| point.indices.contains_key(&leader);
+            if group.is_delayed() && !point.is_some_and(has) && group.points.kept.iter().any(has) {
                 metadata::drop_aliases(state, &name);
             }
         }
@@ -94,8 +95,8 @@ pub(in crate::command) fn promote_held(state: &mut ClusterState, facts: &mut Fac
     let mut promotion = Promotion { renames: Vec::new() };
     for name in held {
         journal::begin_holding(state, &name);
-        let moment = state.group_of_follower(&name).and_then(|group| group.moments.newest());
-        let renames = renames_of(state, &name, moment.map(Arc::as_ref), true);
+        let point = state.group_of_follower(&name).and_then(|group| group.points.newest());
+        let renames = renames_of(state, &name, point.map(Arc::as_ref), true);
         open(state, facts, &name, None, !renames.is_empty());
         promotion.renames.extend(renames);
     }
@@ -146,10 +147,10 @@ fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, cut_poin
 }
 
 /// Ends the journal of an index at `moment`, or at its newest metadata.
-fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: Option<&Moment>, gets_its_name: bool) {
+fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, point: Option<&ConsistentPoint>, gets_its_name: bool) {
     let Some(entry) = state.replications.get(name).cloned() else { return };
     let Some(journal) = state.journal_mut(&entry.follower_uuid) else { return };
-    if let Some(leader) = moment.and_then(|moment| moment.indices.get(&entry.leader_uuid)) {
+    if let Some(leader) = point.and_then(|point| point.indices.get(&entry.leader_uuid)) {
         let position = journal.position_at(leader);
         journal.metadata.truncate(position + 1);
     }
@@ -162,15 +163,15 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: Option<
 
 /// Returns the renames that give a `.held-` index its real name, if its leader had that name at `moment`. If the follower of a deleted
 /// index has the name, it is renamed too, because a promotion deletes nothing.
-fn renames_of(state: &ClusterState, name: &str, moment: Option<&Moment>, is_newest: bool) -> Vec<(String, String)> {
+fn renames_of(state: &ClusterState, name: &str, point: Option<&ConsistentPoint>, is_newest: bool) -> Vec<(String, String)> {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return Vec::new() };
-    // The group takes the metadata ahead of its moments.
+    // The group takes the metadata ahead of its consistent points.
     let exists_now = entry.taken.as_ref().filter(|_| is_newest).map(|taken| !taken.is_deleted);
     let name_then =
-        if is_newest { Some(&entry.leader_index) } else { moment.and_then(|moment| Some(&moment.indices.get(&entry.leader_uuid)?.name)) };
+        if is_newest { Some(&entry.leader_index) } else { point.and_then(|point| Some(&point.indices.get(&entry.leader_uuid)?.name)) };
     let has_switched = index.is_staged() && name_then.is_some_and(|name| !is_staged(name));
     if !(index.is_held() || has_switched)
-        || !exists_now.unwrap_or_else(|| moment.is_some_and(|moment| moment.indices.contains_key(&entry.leader_uuid)))
+        || !exists_now.unwrap_or_else(|| point.is_some_and(|point| point.indices.contains_key(&entry.leader_uuid)))
     {
         return Vec::new();
     }

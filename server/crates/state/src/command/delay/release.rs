@@ -4,37 +4,38 @@ use super::super::retired::delete_with_leader;
 use super::super::{DeleteIndex, Facts};
 use super::{journal, metadata, names};
 use crate::ClusterState;
-use crate::groups::Moment;
+use crate::groups::ConsistentPoint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
 
-/// Brings the members of a group to the state that their leaders had at a moment.
+/// Brings the members of a group to the state that their leaders had at a consistent point.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct ReleaseMoment {
+pub struct ReleasePoint {
     /// The group.
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The moment to release. It must be due, and the group must not be paused. `None` releases everything and ends the delay, which
+    /// The consistent point to release. It must be due, and the group must not be paused. `None` releases everything and ends the delay, which
     /// requires `apply_delay` to be zero.
-    pub moment: Option<u64>,
-    /// The follower indices to delete: the moment lacks their leader indices, and the leader cluster has confirmed that they are gone.
+    #[serde(rename = "moment")]
+    pub point: Option<u64>,
+    /// The follower indices to delete: the consistent point lacks their leader indices, and the leader cluster has confirmed that they are gone.
     pub deleted: Vec<IndexUuid>,
     /// The highest op term in the translogs of each of them. With it, the index is kept as deleted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub highest_op_terms: BTreeMap<IndexUuid, PrimaryTerm>,
 }
 
-impl ReleaseMoment {
+impl ReleasePoint {
     /// Applies the command. On error, `state` may be partly changed, so the caller passes a copy.
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let group = Arc::clone(state.followed_group(&self.group)?);
-        let due = group.moments.due(group.options.apply_delay).map(|due| due.id);
-        let moment = self.moment.and_then(|id| group.moments.get(id)).filter(|moment| Some(moment.id) > group.moments.released);
-        let is_allowed = match self.moment {
-            Some(id) => moment.is_some() && Some(id) <= due && !group.is_paused(),
+        let due = group.points.due(group.options.apply_delay).map(|due| due.id);
+        let point = self.point.and_then(|id| group.points.get(id)).filter(|point| Some(point.id) > group.points.released);
+        let is_allowed = match self.point {
+            Some(id) => point.is_some() && Some(id) <= due && !group.is_paused(),
             None => !group.is_delayed(),
         };
         if group.epoch != self.epoch || !is_allowed {
@@ -50,15 +51,15 @@ impl ReleaseMoment {
             }
         }
         journal::forget_deleted(state);
-        let moments = &mut state.group_mut(&self.group)?.moments;
-        match moment {
-            Some(moment) => moments.release(moment.id),
-            None => moments.released = None,
+        let points = &mut state.group_mut(&self.group)?.points;
+        match point {
+            Some(point) => points.release(point.id),
+            None => points.released = None,
         }
         names::give_free_names(state, &self.group);
         for name in journal::members(state, &self.group) {
-            match moment {
-                Some(moment) => release_up_to(state, facts, &name, moment),
+            match point {
+                Some(point) => release_up_to(state, facts, &name, point),
                 None => release_all(state, Some(&mut *facts), &name),
             }
         }
@@ -66,12 +67,12 @@ impl ReleaseMoment {
     }
 }
 
-/// Raises the ceilings of a follower to the checkpoints of a moment, and applies the metadata of that moment.
-fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: &Moment) {
+/// Raises the ceilings of a follower to the checkpoints of a consistent point, and applies the metadata of that moment.
+fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, point: &ConsistentPoint) {
     journal::begin_holding(state, name);
     let Some(entry) = state.replications.get(name).cloned() else { return };
-    let Some(leader) = moment.indices.get(&entry.leader_uuid) else { return };
-    let Some(journal) = state.journal_mut(&entry.follower_uuid).filter(|journal| journal.first_moment <= moment.id) else { return };
+    let Some(leader) = point.indices.get(&entry.leader_uuid) else { return };
+    let Some(journal) = state.journal_mut(&entry.follower_uuid).filter(|journal| journal.first_point <= point.id) else { return };
     journal.raise(&leader.checkpoints);
     let position = journal.position_at(leader);
     journal.metadata.drain(..position);

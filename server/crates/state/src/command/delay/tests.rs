@@ -1,6 +1,6 @@
-//! Tests that take a delayed group through moments, releases and promotions.
+//! Tests that take a delayed group through consistent points, releases and promotions.
 
-use super::super::groups::{GroupCommand, NewMoment, NoteMoment, OpenedIndex, PromoteGroup};
+use super::super::groups::{GroupCommand, NewPoint, NotePoint, OpenedIndex, PromoteGroup};
 use super::super::tests::{cluster_with, create, facts, following, joined_as, start_all};
 use super::super::{Command, CreateIndex, StartReplication};
 use super::*;
@@ -20,7 +20,7 @@ fn uuid(text: &str) -> IndexUuid {
 }
 
 impl West {
-    /// Follows the leader index "shop" with UUID "l1", and stores moment 1 at sequence number 3.
+    /// Follows the leader index "shop" with UUID "l1", and stores consistent point 1 at sequence number 3.
     fn new() -> West {
         let mut west = West(cluster_with(&[joined_as("n1", 1)]));
         let rule = FollowRule { leader_alias: "east".into(), pattern: "shop*".into(), ..FollowRule::default() };
@@ -58,9 +58,9 @@ impl West {
         Arc::new(index)
     }
 
-    /// Stores a common moment one second after the previous one. `changed` has (leader UUID, sequence number, metadata version).
+    /// Stores a common consistent point one second after the previous one. `changed` has (leader UUID, sequence number, metadata version).
     fn note(&mut self, changed: &[(&str, i64, u64)], gone: &[&str]) {
-        let mut moment = NewMoment { elapsed_millis: 1000, gone: gone.iter().map(|leader| uuid(leader)).collect(), ..NewMoment::default() };
+        let mut point = NewPoint { elapsed_millis: 1000, gone: gone.iter().map(|leader| uuid(leader)).collect(), ..NewPoint::default() };
         for (leader, seq_no, version) in changed.iter().copied() {
             let versions = LeaderVersions { settings: version, aliases: version };
             let position = IndexPosition {
@@ -70,19 +70,19 @@ impl West {
                 mapping_version: version,
                 ..Default::default()
             };
-            moment.changed.insert(uuid(leader), position);
-            moment.metadata.push(self.leader(leader, version));
+            point.changed.insert(uuid(leader), position);
+            point.metadata.push(self.leader(leader, version));
         }
-        let (epoch, after) = (self.0.groups["g"].epoch, self.0.groups["g"].moments.last_id);
-        let note = NoteMoment { group: "g".into(), epoch, after, moment: Some(moment), common: Some(after + 1), ..NoteMoment::default() };
-        self.apply(Command::Group(Box::new(GroupCommand::NoteMoment(note)))).unwrap();
+        let (epoch, after) = (self.0.groups["g"].epoch, self.0.groups["g"].points.last_id);
+        let note = NotePoint { group: "g".into(), epoch, after, point: Some(point), common: Some(after + 1), ..NotePoint::default() };
+        self.apply(Command::Group(Box::new(GroupCommand::NotePoint(note)))).unwrap();
     }
 
-    fn release(&mut self, moment: Option<u64>, deleted: &[&str]) -> Result<()> {
+    fn release(&mut self, point: Option<u64>, deleted: &[&str]) -> Result<()> {
         let deleted = deleted.iter().map(|follower| uuid(follower)).collect();
         let release =
-            ReleaseMoment { group: "g".into(), epoch: self.0.groups["g"].epoch, moment, deleted, highest_op_terms: Default::default() };
-        self.apply(Command::Delay(Box::new(DelayCommand::ReleaseMoment(release))))
+            ReleasePoint { group: "g".into(), epoch: self.0.groups["g"].epoch, point, deleted, highest_op_terms: Default::default() };
+        self.apply(Command::Delay(Box::new(DelayCommand::ReleasePoint(release))))
     }
 
     fn promote(&mut self, followers: &[&str], way_back: Option<PromotionTarget>) -> Result<()> {
@@ -99,12 +99,12 @@ impl West {
     }
 }
 
-fn back_to(moment: u64, follower: &str, seq_no: i64) -> Option<PromotionTarget> {
-    Some(PromotionTarget { moment: Some(moment), partial: false, cut_points: [(uuid(follower), vec![Some(SeqNo(seq_no))])].into() })
+fn back_to(point: u64, follower: &str, seq_no: i64) -> Option<PromotionTarget> {
+    Some(PromotionTarget { point: Some(point), partial: false, cut_points: [(uuid(follower), vec![Some(SeqNo(seq_no))])].into() })
 }
 
 #[test]
-fn a_moment_is_released_with_its_metadata_and_not_before_it_is_due() {
+fn a_point_is_released_with_its_metadata_and_not_before_it_is_due() {
     let mut west = West::new();
     west.note(&[("l1", 5, 2)], &[]);
     west.note(&[("l1", 9, 3)], &[]);
@@ -130,7 +130,7 @@ fn a_paused_group_releases_nothing_even_if_it_is_due() {
 }
 
 #[test]
-fn a_journal_keeps_only_the_versions_of_moments_and_the_newest() {
+fn a_journal_keeps_only_the_versions_of_points_and_the_newest() {
     let mut west = West::new();
     for version in 2..50 {
         let note = NoteMetadata { follower: uuid("u-shop"), leader: west.leader("l1", version) };
@@ -151,7 +151,7 @@ fn without_a_delay_everything_is_released() {
     assert_eq!(west.shows("shop"), (None, 2, vec!["a2"]));
 }
 
-/// Returns a follower whose leader index was deleted and recreated in moment 2.
+/// Returns a follower whose leader index was deleted and recreated in consistent point 2.
 fn recreated() -> West {
     let mut west = West::new();
     west.note(&[("l2", 0, 1)], &["l1"]);
@@ -174,7 +174,7 @@ fn a_recreated_index_gets_its_name_when_the_deletion_is_released() {
 }
 
 #[test]
-fn a_promotion_to_a_moment_records_the_cut_and_leaves_later_indices_paused() {
+fn a_promotion_to_a_point_records_the_cut_and_leaves_later_indices_paused() {
     let mut west = recreated();
     west.promote(&["u-shop"], back_to(1, "u-shop", 3)).unwrap();
     assert_eq!(west.0.cut(&west.0.indices["shop"], 0).map(|cut| cut.seq_no), Some(SeqNo(3)));
@@ -201,7 +201,7 @@ fn a_new_identity_gives_the_name_to_the_newer_index_and_deletes_nothing() {
 }
 
 #[test]
-fn a_promotion_has_the_metadata_of_its_moment_and_fails_once_a_release_has_passed_it() {
+fn a_promotion_has_the_metadata_of_its_point_and_fails_once_a_release_has_passed_it() {
     let mut west = West::new();
     for (seq_no, version) in [(5, 2), (7, 3), (9, 4)] {
         west.note(&[("l1", seq_no, version)], &[]);
@@ -222,11 +222,11 @@ fn cross(west: &West, position: i64, leader: Arc<IndexMetadata>) -> Command {
 }
 
 fn kept(west: &West) -> Vec<(u64, bool)> {
-    west.0.groups["g"].moments.kept.iter().map(|moment| (moment.id, moment.gap_from_millis.is_some())).collect()
+    west.0.groups["g"].points.kept.iter().map(|point| (point.id, point.gap_from_millis.is_some())).collect()
 }
 
 #[test]
-fn a_fork_drops_the_moments_beyond_it_and_is_refused_once_one_of_them_is_released() {
+fn a_fork_drops_the_points_beyond_it_and_is_refused_once_one_of_them_is_released() {
     let mut west = West::new();
     for seq_no in [5, 7, 9] {
         west.note(&[("l1", seq_no, 1)], &[]);
@@ -236,7 +236,7 @@ fn a_fork_drops_the_moments_beyond_it_and_is_refused_once_one_of_them_is_release
     assert!(west.apply(cross(&west, 4, west.leader("l1", 2))).is_err());
     assert_eq!(west.0, before);
     west.apply(cross(&west, 8, west.leader("l1", 2))).unwrap();
-    assert_eq!((kept(&west), west.0.groups["g"].moments.common), (vec![(2, false), (3, true)], Some(3)));
+    assert_eq!((kept(&west), west.0.groups["g"].points.common), (vec![(2, false), (3, true)], Some(3)));
     assert_eq!((west.shows("shop").0, west.0.leader_fork(&uuid("u-shop"), 0).map(|fork| fork.seq_no)), (Some(5), Some(SeqNo(8))));
     assert!(west.0.indices["shop"].shards[0].primary_term > before.indices["shop"].shards[0].primary_term);
     assert!(west.0.groups["g"].epoch > before.groups["g"].epoch);

@@ -173,8 +173,8 @@ fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     let before = state.groups.get(&group.name);
     group.side = Side::Follower;
     group.epoch = before.map_or(0, |before| before.epoch) + 1;
-    group.moments = before.map(|before| before.moments.clone()).unwrap_or_default();
-    group.moments.clear();
+    group.points = before.map(|before| before.points.clone()).unwrap_or_default();
+    group.points.clear();
     group.reason.clear();
     group.deleted.clear();
     group.promoted.clear();
@@ -200,9 +200,9 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
         epoch: before.epoch + 1,
         ..before.clone()
     };
-    // Moments from another leader cluster do not apply. Moments taken without a delay have no metadata, so they cannot be released.
+    // Consistent points from another leader cluster do not apply. Consistent points taken without a delay have no metadata, so they cannot be released.
     if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
-        group.moments.clear();
+        group.points.clear();
     }
     // Nothing has been taken from the other leader yet.
     if group.peer.uuid != before.peer.uuid {

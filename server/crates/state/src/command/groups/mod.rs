@@ -3,7 +3,7 @@
 mod checks;
 mod confirm;
 mod definition;
-mod note_moment;
+mod note_point;
 mod note_standby;
 mod pause;
 mod promote;
@@ -15,7 +15,7 @@ mod write_aliases;
 
 pub use confirm::ConfirmMetadata;
 pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
-pub use note_moment::{NewMoment, NoteMoment};
+pub use note_point::{NewPoint, NotePoint};
 pub use note_standby::NoteStandby;
 pub use pause::{PauseGroup, ResumeGroup};
 pub use promote::{OpenedIndex, PromoteGroup};
@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, Result};
 
-/// Changes replication groups or their moments.
+/// Changes replication groups or their consistent points.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum GroupCommand {
     /// Creates or changes a group that this cluster follows.
@@ -51,8 +51,9 @@ pub enum GroupCommand {
     Resume(ResumeGroup),
     /// Promotes a group.
     Promote(PromoteGroup),
-    /// Stores a moment, or advances the common checkpoint.
-    NoteMoment(NoteMoment),
+    /// Stores a consistent point, or advances the common checkpoint.
+    #[serde(rename = "NoteMoment")]
+    NotePoint(NotePoint),
     /// Takes the leader's metadata.
     TakeMetadata(TakeMetadata),
     /// Records what the follower has taken.
@@ -86,7 +87,7 @@ impl GroupCommand {
             }
             GroupCommand::RemovePair(command) => command.apply(&mut changed, facts),
             GroupCommand::NoteStandby(command) => command.apply(&mut changed),
-            GroupCommand::NoteMoment(command) => command.apply(&mut changed),
+            GroupCommand::NotePoint(command) => command.apply(&mut changed),
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),
             GroupCommand::MetadataAlone(group) => confirm::go_alone(&mut changed, group),

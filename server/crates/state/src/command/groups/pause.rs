@@ -80,7 +80,7 @@ impl ResumeGroup {
     /// Makes the members take all metadata anew. In another history, the same versions stand for other metadata.
     fn forget_leader(&self, state: &mut ClusterState) -> Result<()> {
         state.leader_positions.remove(&Group::rule_name(&self.group));
-        state.group_mut(&self.group)?.moments.clear();
+        state.group_mut(&self.group)?.points.clear();
         let members = member_names(state, &self.group)?;
         set_positions(state, &members, None);
         for name in members {

@@ -74,19 +74,19 @@ impl PromoteGroup {
             });
         }
         let promotion = delay::begin_promotion(state, facts, &self.group, &stops, self.way_back.as_ref())?;
-        let chosen = self.way_back.as_ref().and_then(|way_back| way_back.moment);
-        let moment = chosen.map_or(group.moments.newest(), |id| group.moments.get(id));
+        let chosen = self.way_back.as_ref().and_then(|way_back| way_back.point);
+        let point = chosen.map_or(group.points.newest(), |id| group.points.get(id));
         // The aliases of a group that takes its metadata as a whole have their write flags, and may be newer than any moment.
-        let moment = moment.filter(|_| !group.takes_metadata() || chosen.is_some());
+        let point = point.filter(|_| !group.takes_metadata() || chosen.is_some());
         for (stop, leader) in stops.iter().zip(&leaders) {
             stop.fork(state)?;
             start_empty(state, facts, &stop.follower_index);
-            if let Some(position) = moment.and_then(|moment| moment.indices.get(leader)) {
+            if let Some(position) = point.and_then(|point| point.indices.get(leader)) {
                 write_aliases::restore(state, &stop.follower_index, &position.write_aliases);
             }
         }
         // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
-        if let Some((newest, common)) = moment.zip(group.moments.common()).filter(|_| self.whole && chosen.is_none()) {
+        if let Some((newest, common)) = point.zip(group.points.common()).filter(|_| self.whole && chosen.is_none()) {
             let is_written = |alias: &&String| newest.indices.values().any(|position| position.write_aliases.contains(alias));
             for (stop, leader) in stops.iter().zip(&leaders) {
                 let before = common.indices.get(leader).into_iter().flat_map(|position| &position.write_aliases);
@@ -165,7 +165,7 @@ fn lead(state: &mut ClusterState, name: &str, missing: BTreeMap<String, String>)
     group.side = Side::Leader;
     group.promotions += 1;
     group.reason.clear();
-    group.moments.clear();
+    group.points.clear();
     group.deleted.clear();
     group.promoted.clear();
     Ok(())

@@ -259,12 +259,12 @@ impl TakenIndex {
             delay::note_following_again(state, name);
         }
         let was_promoted = forget_promotion(state, name, &leader.uuid);
-        let next_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
+        let next_point = state.group_of_follower(name).map_or(0, |group| group.points.last_id + 1);
         match state.journal_mut(&uuid) {
             Some(journal) => {
-                // Earlier moments may have the index as it was before a restore, or before a mistake was undone.
+                // Earlier consistent points may have the index as it was before a restore, or before a mistake was undone.
                 if leader.is_restored() || was_promoted {
-                    journal.first_moment = journal.first_moment.max(next_moment);
+                    journal.first_point = journal.first_point.max(next_point);
                 }
                 journal.metadata = vec![Arc::clone(leader)];
                 delay::settle_aliases(state, name);

@@ -47,14 +47,14 @@ fn members(state: &ClusterState) -> Vec<&str> {
     state.members_of(&state.groups["shop"]).into_iter().map(|index| index.name.as_str()).collect()
 }
 
-fn note(state: &ClusterState, changed: &[(&str, i64)]) -> NoteMoment {
+fn note(state: &ClusterState, changed: &[(&str, i64)]) -> NotePoint {
     let position = |(name, at): &(&str, i64)| {
         let write_aliases = if *name == "shop-b" { vec!["writes".to_owned()] } else { Vec::new() };
         (leader_of(name), IndexPosition { name: (*name).into(), checkpoints: vec![SeqNo(*at)], write_aliases, ..IndexPosition::default() })
     };
-    let moment = NewMoment { elapsed_millis: 1_000, changed: changed.iter().map(position).collect(), ..NewMoment::default() };
+    let point = NewPoint { elapsed_millis: 1_000, changed: changed.iter().map(position).collect(), ..NewPoint::default() };
     let group = &state.groups["shop"];
-    NoteMoment { group: "shop".into(), epoch: group.epoch, after: group.moments.last_id, moment: Some(moment), ..NoteMoment::default() }
+    NotePoint { group: "shop".into(), epoch: group.epoch, after: group.points.last_id, point: Some(point), ..NotePoint::default() }
 }
 
 fn promotion(state: &ClusterState, names: &[&str], whole: bool) -> GroupCommand {
@@ -132,7 +132,7 @@ fn a_promotion_opens_all_members_or_none_and_restores_the_write_alias() {
     let mut state = shop();
     start("shop-new").apply(&mut state, &mut facts()).unwrap();
     let noted = note(&state, &[("shop-a", 3), ("shop-b", 4)]);
-    apply(&mut state, GroupCommand::NoteMoment(noted)).unwrap();
+    apply(&mut state, GroupCommand::NotePoint(noted)).unwrap();
     for half in [promotion(&state, &["shop-a"], true), promotion(&state, &["shop-a", "shop-b", "other"], true)] {
         assert!(apply(&mut state, half).is_err());
     }
@@ -146,13 +146,13 @@ fn a_promotion_opens_all_members_or_none_and_restores_the_write_alias() {
 #[test]
 fn an_alias_whose_new_write_index_never_arrived_keeps_the_one_before() {
     let mut state = shop();
-    let common = NoteMoment { common: Some(1), ..note(&state, &[("shop-a", 3), ("shop-b", 4)]) };
-    apply(&mut state, GroupCommand::NoteMoment(common)).unwrap();
+    let common = NotePoint { common: Some(1), ..note(&state, &[("shop-a", 3), ("shop-b", 4)]) };
+    apply(&mut state, GroupCommand::NotePoint(common)).unwrap();
     let mut rolled = note(&state, &[("shop-b", 4), ("shop-c", 0)]);
-    for position in rolled.moment.iter_mut().flat_map(|moment| moment.changed.values_mut()) {
+    for position in rolled.point.iter_mut().flat_map(|point| point.changed.values_mut()) {
         position.write_aliases = if position.name == "shop-c" { vec!["writes".into()] } else { Vec::new() };
     }
-    apply(&mut state, GroupCommand::NoteMoment(rolled)).unwrap();
+    apply(&mut state, GroupCommand::NotePoint(rolled)).unwrap();
     let whole = promotion(&state, &["shop-a", "shop-b"], true);
     apply(&mut state, whole).unwrap();
     assert_eq!(state.indices["shop-b"].aliases["writes"].is_write_index, Some(true));
@@ -168,17 +168,17 @@ fn after_a_partial_promotion_the_other_members_keep_following() {
 }
 
 #[test]
-fn a_moment_builds_on_the_previous_one_and_those_before_the_common_checkpoint_are_dropped() {
+fn a_point_builds_on_the_previous_one_and_those_before_the_common_checkpoint_are_dropped() {
     let mut state = shop();
     let first = note(&state, &[("shop-a", 3), ("shop-b", 4)]);
-    apply(&mut state, GroupCommand::NoteMoment(first.clone())).unwrap();
-    assert!(apply(&mut state, GroupCommand::NoteMoment(first)).is_err(), "it is relative to another moment");
-    let second = NoteMoment { common: Some(2), deleted: vec![leader_of("shop-b")], ..note(&state, &[("shop-a", 9)]) };
-    apply(&mut state, GroupCommand::NoteMoment(second)).unwrap();
-    let moments = &state.groups["shop"].moments;
-    let common = moments.common().unwrap();
+    apply(&mut state, GroupCommand::NotePoint(first.clone())).unwrap();
+    assert!(apply(&mut state, GroupCommand::NotePoint(first)).is_err(), "it is relative to another moment");
+    let second = NotePoint { common: Some(2), deleted: vec![leader_of("shop-b")], ..note(&state, &[("shop-a", 9)]) };
+    apply(&mut state, GroupCommand::NotePoint(second)).unwrap();
+    let points = &state.groups["shop"].points;
+    let common = points.common().unwrap();
     assert_eq!(["shop-a", "shop-b"].map(|name| common.seq_no(&leader_of(name), 0)), [Some(SeqNo(9)), Some(SeqNo(4))]);
-    assert_eq!((moments.kept.len(), common.heard_millis), (1, 2_000));
+    assert_eq!((points.kept.len(), common.heard_millis), (1, 2_000));
     assert_eq!(members(&state), ["shop-a"], "the follower of a deleted index leaves the group");
 }
 

@@ -24,7 +24,7 @@ impl LeadCommand {
         match &self.change {
             Change::Keep => keep(state, facts),
             Change::Join(record) => check_group(state, record)?,
-            Change::Propose(_, record) => check_heirs(state, record)?,
+            Change::Propose(_, record) => check_in_sync(state, record)?,
             _ => {}
         }
         let contended = |state: &ClusterState| state.leads.groups.iter().find(|(_, lead)| lead.id == self.id).map(|(name, _)| name.clone());
@@ -82,8 +82,8 @@ fn keep(state: &mut ClusterState, facts: &Facts) {
 
 /// Returns the id of the incarnation of a group's follower, if it has yet to prove that it has caught up with this cluster.
 fn unproven_follower(state: &ClusterState, group: &str) -> Option<u64> {
-    let seat = state.seat(group).filter(|seat| seat.is_holder())?;
-    seat.record().incarnations.get(seat.other()).filter(|named| named.is_unproven).map(|named| named.mark.id)
+    let candidacy = state.candidacy(group).filter(|candidacy| candidacy.is_holder())?;
+    candidacy.record().incarnations.get(candidacy.other()).filter(|named| named.is_unproven).map(|named| named.mark.id)
 }
 
 /// Makes the follower confirm the metadata of a group anew.
@@ -104,9 +104,10 @@ fn check_group(state: &ClusterState, record: &Record) -> Result<()> {
 }
 
 /// Only a follower that has every acknowledged write may become an heir. It may have fallen behind since the holder checked.
-fn check_heirs(state: &ClusterState, record: &Record) -> Result<()> {
+fn check_in_sync(state: &ClusterState, record: &Record) -> Result<()> {
     let other = &record.other(&state.cluster_uuid).uuid;
-    let is_added = record.heirs.contains(other) && state.leads.record(&record.group).is_some_and(|before| !before.heirs.contains(other));
+    let is_added =
+        record.in_sync.contains(other) && state.leads.record(&record.group).is_some_and(|before| !before.in_sync.contains(other));
     if is_added && !state.is_group_complete(&record.group, other) {
         return Err(Error::IllegalState { reason: format!("the follower of replication group [{}] is no longer complete", record.group) });
     }

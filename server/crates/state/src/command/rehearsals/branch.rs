@@ -16,7 +16,7 @@ pub struct Branch {
     pub id: String,
     /// The indices, each with the origin [`IndexOrigin::Branch`]. They get the mappings that their sources have by now.
     pub indices: Vec<CreateIndex>,
-    /// The highest op term of the moment.
+    /// The highest op term of the consistent point.
     pub highest_op_term: PrimaryTerm,
     /// For the report.
     pub contents: Contents,

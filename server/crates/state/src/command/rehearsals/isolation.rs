@@ -94,7 +94,7 @@ fn check_alias(state: &ClusterState, index: &str, alias: &str) -> Result<()> {
 /// many ways, so the command is tried on a state without branches.
 fn collisions(command: &Command, state: &ClusterState, facts: &Facts) -> Vec<(String, String)> {
     let brings_names = match command {
-        Command::Group(command) => !matches!(**command, GroupCommand::NoteMoment(_) | GroupCommand::ConfirmMetadata(_)),
+        Command::Group(command) => !matches!(**command, GroupCommand::NotePoint(_) | GroupCommand::ConfirmMetadata(_)),
         Command::Snapshot(command) => matches!(**command, SnapshotCommand::StartRestore(_)),
         Command::StartReplication(_)
         | Command::ResumeReplication(_)

@@ -51,7 +51,7 @@ impl Command {
     pub(in crate::command) fn check_standby(&self, state: &ClusterState) -> Result<()> {
         let Some(group) = state.standby_group() else { return Ok(()) };
         // The leader needs them too: it may become the standby without a person.
-        let roles = state.seat(&group.name).and_then(|seat| seat.record().terms.roles.as_ref());
+        let roles = state.candidacy(&group.name).and_then(|candidacy| candidacy.record().terms.roles.as_ref());
         let is_needed = |change: &&Change| match change {
             Change::User(name, None) => name == OWN_ADMINISTRATOR,
             Change::Role(name, None) => roles.is_some_and(|roles| roles.follower == *name),

@@ -94,7 +94,7 @@ impl World {
                 }
             }
             // A leader from before failover was enforced asks nobody.
-            Fault::Copy if self.seat(at).is_some_and(|seat| seat.is_holder() && seat.needs_no_grants()) => {}
+            Fault::Copy if self.candidacy(at).is_some_and(|candidacy| candidacy.is_holder() && candidacy.needs_no_grants()) => {}
             Fault::Copy => {
                 let Cluster { leads, presence, follows, has, .. } = &self.clusters[at];
                 self.copy = Some(Disk { leads: leads.clone(), presence: presence.clone(), follows: *follows, has: *has });
@@ -102,7 +102,7 @@ impl World {
             Fault::PutBack => self.put_back(at),
             Fault::Sleep(duration) => self.clusters[at].asleep_until = time + duration,
             Fault::Yield => {
-                if let Some(epoch) = self.seat(at).map(|seat| seat.record().epoch) {
+                if let Some(epoch) = self.candidacy(at).map(|candidacy| candidacy.record().epoch) {
                     self.commit(at, &Change::Yield(epoch));
                 }
             }
@@ -121,7 +121,7 @@ impl World {
     }
 
     fn put_back(&mut self, at: usize) {
-        let is_leader = self.seat(at).is_some_and(|seat| seat.is_holder() || !self.clusters[at].follows);
+        let is_leader = self.candidacy(at).is_some_and(|candidacy| candidacy.is_holder() || !self.clusters[at].follows);
         let Some(Disk { leads, presence, follows, has }) = self.copy.take().filter(|_| !is_leader) else { return };
         let cluster = &mut self.clusters[at];
         (cluster.leads, cluster.presence, cluster.follows, cluster.has) = (leads, presence, follows, has);

@@ -9,7 +9,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_state::facts::Facts;
 use tandem_state::groups::Peer;
 use tandem_state::incarnation::Presence;
-use tandem_state::lead::{Change, Leads, Mode, Record, Seat, Terms, Version};
+use tandem_state::lead::{Candidacy, Change, Leads, Mode, Record, Terms, Version};
 
 /// The UUIDs of the clusters. The first two are the contenders.
 pub(super) const NAMES: [&str; 4] = ["east", "west", "north", "south"];
@@ -234,26 +234,26 @@ impl World {
     fn poll(&mut self, at: usize) {
         let (now, time) = (self.now(at), self.time);
         let cluster = &mut self.clusters[at];
-        let Some(seat) = cluster.leads.seat(NAMES[at], GROUP).filter(|_| time >= cluster.asleep_until) else { return };
-        cluster.voter.observe(seat.record(), now);
+        let Some(candidacy) = cluster.leads.candidacy(NAMES[at], GROUP).filter(|_| time >= cluster.asleep_until) else { return };
+        cluster.voter.observe(candidacy.record(), now);
         cluster.contender.introduce(Some(cluster.presence.clone()));
         let situation = Situation {
             follows: cluster.follows,
             is_fit: true,
             is_complete: cluster.is_complete,
             lag: None,
-            is_free: cluster.voter.is_free_for(seat.me, seat.record(), now),
+            is_free: cluster.voter.is_free_for(candidacy.me, candidacy.record(), now),
             fenced: cluster.fenced,
-            is_copy: cluster.contender.is_copy(seat),
-            hears_other: cluster.voter.has_heard(seat.vote, seat.other()),
+            is_copy: cluster.contender.is_copy(candidacy),
+            hears_other: cluster.voter.has_heard(candidacy.vote, candidacy.other()),
             compared: cluster.compared,
             ..Situation::default()
         };
-        if let Ok(epoch) = seat.open_epoch() {
-            let unasked = seat.needs_no_grants().then(|| Held { epoch, until: now + seat.record().terms.lease });
-            cluster.held = cluster.held.max(unasked.or_else(|| cluster.contender.lease(seat.record())));
+        if let Ok(epoch) = candidacy.open_epoch() {
+            let unasked = candidacy.needs_no_grants().then(|| Held { epoch, until: now + candidacy.record().terms.lease });
+            cluster.held = cluster.held.max(unasked.or_else(|| cluster.contender.lease(candidacy.record())));
         }
-        let (term, steps) = (cluster.term, cluster.contender.poll(seat, &situation, now));
+        let (term, steps) = (cluster.term, cluster.contender.poll(candidacy, &situation, now));
         for step in steps {
             match step {
                 Step::Send(request) => self.send(at, term, request, now),
@@ -290,7 +290,8 @@ impl World {
 
     fn finish(&mut self, at: usize, term: u64, step: Step) {
         let is_level = self.is_followed(at) && self.clusters[1 - at].has >= self.clusters[at].has;
-        let level_under = self.seat(at).filter(|seat| is_level && seat.is_settled()).map(|seat| seat.record().version());
+        let level_under =
+            self.candidacy(at).filter(|candidacy| is_level && candidacy.is_settled()).map(|candidacy| candidacy.record().version());
         let cluster = &mut self.clusters[at];
         cluster.is_busy &= term != cluster.term;
         match step {
@@ -307,8 +308,8 @@ impl World {
     /// Applies a change as its command would. A rejected change is only stale, not a safety violation.
     pub(super) fn commit(&mut self, at: usize, change: &Change) {
         let cluster = &mut self.clusters[at];
-        let heirs = cluster.leads.record(GROUP).map_or(0, |record| record.heirs.len());
-        if !matches!(change, Change::Propose(_, record) if record.heirs.len() > heirs && !cluster.is_complete) {
+        let in_sync = cluster.leads.record(GROUP).map_or(0, |record| record.in_sync.len());
+        if !matches!(change, Change::Propose(_, record) if record.in_sync.len() > in_sync && !cluster.is_complete) {
             cluster.presence.version += u64::from(cluster.leads.apply(NAMES[at], GROUP, change).is_ok());
         }
     }
@@ -328,7 +329,7 @@ impl World {
     fn is_followed(&self, at: usize) -> bool {
         let (other, time) = (1 - at, self.time);
         let is_linked = time >= self.cut_until[at][other] && time >= self.cut_until[other][at] && time >= self.clusters[other].down_until;
-        let counts = self.seat(at).is_some_and(|seat| seat.counts(self.clusters[other].presence.mark().id));
+        let counts = self.candidacy(at).is_some_and(|candidacy| candidacy.counts(self.clusters[other].presence.mark().id));
         is_linked && counts && self.clusters[other].follows && !self.clusters[at].follows
     }
 
@@ -345,7 +346,8 @@ impl World {
     fn acknowledge(&mut self, at: usize) -> Result<(), String> {
         let cluster = &self.clusters[at];
         let is_complete = cluster.is_complete;
-        let passes = self.seat(at).is_some_and(|seat| may_acknowledge(seat, cluster.held, self.now(at), is_complete).is_ok());
+        let passes =
+            self.candidacy(at).is_some_and(|candidacy| may_acknowledge(candidacy, cluster.held, self.now(at), is_complete).is_ok());
         if !passes || cluster.follows || (is_complete && !self.is_followed(at)) {
             return Ok(());
         }
@@ -370,11 +372,11 @@ impl World {
     }
 
     fn serves(&self, at: usize) -> bool {
-        self.seat(at).is_some_and(|seat| may_serve(seat, self.clusters[at].held, self.now(at)).is_ok())
+        self.candidacy(at).is_some_and(|candidacy| may_serve(candidacy, self.clusters[at].held, self.now(at)).is_ok())
     }
 
-    pub(super) fn seat(&self, at: usize) -> Option<Seat<'_>> {
-        self.clusters[at].leads.seat(NAMES[at], GROUP)
+    pub(super) fn candidacy(&self, at: usize) -> Option<Candidacy<'_>> {
+        self.clusters[at].leads.candidacy(NAMES[at], GROUP)
     }
 
     fn now(&self, at: usize) -> Instant {

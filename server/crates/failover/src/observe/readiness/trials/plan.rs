@@ -132,7 +132,7 @@ impl Plan {
     }
 }
 
-/// Whether the trials of one state stand for another. Mappings, moments and the progress of policies change all the time, and do not count.
+/// Whether the trials of one state stand for another. Mappings, consistent points and the progress of policies change all the time, and do not count.
 /// Nor do the sizes of shards, or the branch of a rehearsal.
 pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
     let is_same_index = |one: &IndexMetadata, other: &IndexMetadata| {

@@ -1,10 +1,10 @@
-//! Chooses the moment of a branch. The followers are never stopped for it.
+//! Chooses the consistent point of a branch. The followers are never stopped for it.
 //!
-//! An index cannot go back, so each primary first pins a commit, and the moment is taken afterwards: it is then at or above all of them.
-//! Once every primary has received the moment, the branch can be made from its commit and the operations in between.
+//! An index cannot go back, so each primary first pins a commit, and the consistent point is taken afterwards: it is then at or above all of them.
+//! Once every primary has received the consistent point, the branch can be made from its commit and the operations in between.
 
 use super::branch::{self, Pinned};
-use super::requests::{PinCommits, ReachMoment};
+use super::requests::{PinCommits, ReachPoint};
 use crate::group::leader_calls;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use tandem_common::{Context, Error, NodeId, PrimaryTerm, Result, SeqNo, join_all
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::command::rehearsals::Branch;
-use tandem_state::groups::Moment;
+use tandem_state::groups::ConsistentPoint;
 use tandem_state::rehearsals::Rehearsal;
 use tandem_state::{ClusterState, IndexOrigin};
 
 /// The timeout for a moment of the leader.
-const MOMENT_LIMIT: Duration = Duration::from_secs(3);
+const POINT_LIMIT: Duration = Duration::from_secs(3);
 /// How long a branch waits for an index that the leader has just created. After that it is left out.
 const NEWCOMER_WAIT: Duration = Duration::from_secs(5);
 
@@ -28,8 +28,8 @@ const NEWCOMER_WAIT: Duration = Duration::from_secs(5);
 pub(super) async fn choose(services: &CcrServices, context: &Context, rehearsal: &Rehearsal, waited: Duration) -> Result<Branch> {
     let state = services.cluster.state();
     let pinned = pin(services, context, &state, rehearsal).await?;
-    let moment = current(services, &rehearsal.group).await?;
-    let mut branch = branch::plan(&services.cluster.state(), rehearsal, &pinned, &moment, waited < NEWCOMER_WAIT)?;
+    let point = current(services, &rehearsal.group).await?;
+    let mut branch = branch::plan(&services.cluster.state(), rehearsal, &pinned, &point, waited < NEWCOMER_WAIT)?;
     branch.highest_op_term = reach(services, context, &branch).await?;
     Ok(branch)
 }
@@ -61,27 +61,27 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, re
     Ok(pinned)
 }
 
-/// Returns the newest moment that the shards have or will get: the released one under a delay, otherwise one that the leader takes now, or
+/// Returns the newest consistent point that the shards have or will get: the released one under a delay, otherwise one that the leader takes now, or
 /// the common checkpoint if it does not.
 #[tandem_common::boxed]
-async fn current(services: &CcrServices, name: &str) -> Result<Arc<Moment>> {
+async fn current(services: &CcrServices, name: &str) -> Result<Arc<ConsistentPoint>> {
     let state = services.cluster.state();
     let group = state.followed_group(name)?;
     let mut failure = Error::ShardNotReady { reason: format!("replication group [{name}] has no consistent point yet") };
     if !group.may_hold_back() && !group.is_paused() {
-        match leader_calls::take_moment(services, &state, group, MOMENT_LIMIT).await {
+        match leader_calls::take_moment(services, &state, group, POINT_LIMIT).await {
             Ok(taken) => {
                 let indices = taken.indices.into_iter().map(|(uuid, position)| (uuid, Arc::new(position))).collect();
-                return Ok(Arc::new(Moment { at_millis: taken.at_millis, indices, ..Moment::default() }));
+                return Ok(Arc::new(ConsistentPoint { at_millis: taken.at_millis, indices, ..ConsistentPoint::default() }));
             }
             Err(error) => failure = error,
         }
     }
-    let stored = if group.may_hold_back() { group.moments.released() } else { group.moments.common() };
+    let stored = if group.may_hold_back() { group.points.released() } else { group.points.common() };
     stored.cloned().ok_or(failure)
 }
 
-/// Waits until the sources have the moment, and returns its highest op term.
+/// Waits until the sources have the consistent point, and returns its highest op term.
 #[tandem_common::boxed]
 async fn reach(services: &CcrServices, context: &Context, branch: &Branch) -> Result<PrimaryTerm> {
     let mut by_node: BTreeMap<&NodeId, Vec<(ShardKey, SeqNo)>> = BTreeMap::new();
@@ -94,7 +94,7 @@ async fn reach(services: &CcrServices, context: &Context, branch: &Branch) -> Re
     // The nodes give up first, so that their answers name the shard that is behind.
     let (limit, mut asked) = (context.remaining() * 3 / 4, Vec::new());
     for (node, shards) in by_node {
-        asked.push(ask(services, context, node, ReachMoment { rehearsal: branch.id.clone(), shards, limit }, context.remaining()));
+        asked.push(ask(services, context, node, ReachPoint { rehearsal: branch.id.clone(), shards, limit }, context.remaining()));
     }
     let op_terms: Result<Vec<PrimaryTerm>> = join_all(asked).await.into_iter().collect();
     Ok(op_terms?.into_iter().max().unwrap_or(PrimaryTerm(0)))

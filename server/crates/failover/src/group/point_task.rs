@@ -1,9 +1,9 @@
 //! The task of a followed group on the cluster manager. Once a second it asks the leader for a moment and advances the common checkpoint.
-//! It records the moment if anything has changed or operations are held back. A task belongs to one epoch of its group.
+//! It records the consistent point if anything has changed or operations are held back. A task belongs to one epoch of its group.
 //!
-//! A moment lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
+//! A consistent point lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
 
-use super::leader_calls::{self, LeaderMoment, Purpose};
+use super::leader_calls::{self, LeaderPoint, Purpose};
 use super::progress::GroupProgress;
 use super::{common, submit};
 use crate::group::GroupMemory;
@@ -15,29 +15,29 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Action, Context, Error, IndexUuid, Reconciler, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
-use tandem_state::command::groups::{GroupCommand, NewMoment, NoteMoment};
-use tandem_state::groups::{Group, Moment};
+use tandem_state::command::groups::{GroupCommand, NewPoint, NotePoint};
+use tandem_state::groups::{ConsistentPoint, Group};
 
 const ACTION: Action = Action("internal:replication/group");
-/// How often a moment is taken.
+/// How often a consistent point is taken.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The delay before retrying after an invalid moment, as long as the leader responds.
+/// The delay before retrying after an invalid consistent point, as long as the leader responds.
 const RETRY_WAIT: Duration = Duration::from_millis(500);
 /// The timeout for a moment.
-const MOMENT_LIMIT: Duration = Duration::from_secs(5);
+const POINT_LIMIT: Duration = Duration::from_secs(5);
 /// The timeout for a round, including its commit.
 const ROUND_LIMIT: Duration = Duration::from_secs(30);
 /// How many rounds pass before an announcement that has failed is repeated.
 const ANNOUNCE_ROUNDS: u64 = 5;
-/// How long rounds may fail before that is logged. An occasional invalid moment is normal.
+/// How long rounds may fail before that is logged. An occasional invalid consistent point is normal.
 const QUIET_FAILURES: Duration = Duration::from_secs(10);
 
 /// The observations of a group's task.
 #[derive(Debug, Default)]
 pub(super) struct Watched {
-    /// For each moment from the common checkpoint on: when the leader last reported it as current, and the age that the leader reported.
+    /// For each consistent point from the common checkpoint on: when the leader last reported it as current, and the age that the leader reported.
     current: BTreeMap<u64, (Instant, Duration)>,
-    /// The time on the leader's clock at which it was last known to be at the newest moment, and the age of that knowledge when it was asked.
+    /// The time on the leader's clock at which it was last known to be at the newest consistent point, and the age of that knowledge when it was asked.
     heard: Option<(i64, Instant, Duration)>,
     waiting_for: Vec<String>,
     /// The error of the last round, and its time in epoch milliseconds.
@@ -51,7 +51,7 @@ pub(super) struct Watched {
 struct Quiet {
     /// The version of this cluster's state.
     version: u64,
-    /// The activity of the leader before that round's moment, if it was asked for and told.
+    /// The activity of the leader before that round's consistent point, if it was asked for and told.
     activity: Option<u64>,
 }
 
@@ -72,10 +72,10 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let is_manager = services.cluster.is_manager();
     let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
     services.memory::<GroupMemory>().watched.lock().retain(|name, _| followed(name).is_some());
-    let (wanted, without_moments): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
+    let (wanted, without_points): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
         .partition(|group| super::leader_takes_part(services, group));
     // The entry lets the status show what the group's rule could not start.
-    for group in without_moments {
+    for group in without_points {
         services.memory::<GroupMemory>().watched.lock().entry(group.name.clone()).or_default();
     }
     running.reconcile(wanted.into_iter().map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {
@@ -118,7 +118,7 @@ async fn run(services: CcrServices, name: String) {
     }
 }
 
-/// Takes a moment, unless that of the last round, `before`, is still current.
+/// Takes a consistent point, unless that of the last round, `before`, is still current.
 async fn round_if_needed(
     services: &CcrServices,
     context: &Context,
@@ -130,11 +130,11 @@ async fn round_if_needed(
     if let Some(before) = before.filter(|before| before.version == state.version) {
         let asked = clock::now();
         let at_millis;
-        (activity, at_millis) = leader_calls::activity(services, state, group, MOMENT_LIMIT).await?.unzip();
+        (activity, at_millis) = leader_calls::activity(services, state, group, POINT_LIMIT).await?.unzip();
         if activity.is_some() && activity == before.activity {
             watch(services, &group.name, |watched| {
                 watched.heard = at_millis.map(|at_millis| (at_millis, asked, Duration::ZERO));
-                watched.current.insert(group.moments.last_id, (asked, Duration::ZERO));
+                watched.current.insert(group.points.last_id, (asked, Duration::ZERO));
             });
             return Ok(Some(before));
         }
@@ -142,23 +142,23 @@ async fn round_if_needed(
     Ok(round(services, context, state, group).await?.then_some(Quiet { version: state.version, activity }))
 }
 
-/// Takes one moment, and returns whether the round was quiet. The common checkpoint advances even if the moment fails.
+/// Takes one consistent point, and returns whether the round was quiet. The common checkpoint advances even if the consistent point fails.
 async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<bool> {
     let (asked, asked_millis) = (clock::now(), clock::wall_millis());
-    let response = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
-    let mut note = NoteMoment { group: group.name.clone(), epoch: group.epoch, after: group.moments.last_id, ..NoteMoment::default() };
-    if let Ok(moment) = &response {
-        note.moment = difference(state, group, moment);
-        note.deleted = departed(state, group, moment);
+    let response = leader_calls::take_moment(services, state, group, POINT_LIMIT).await;
+    let mut note = NotePoint { group: group.name.clone(), epoch: group.epoch, after: group.points.last_id, ..NotePoint::default() };
+    if let Ok(point) = &response {
+        note.point = difference(state, group, point);
+        note.deleted = departed(state, group, point);
     }
-    let new = note.moment.as_mut().map(|new| {
+    let new = note.point.as_mut().map(|new| {
         new.elapsed_millis = delay::contact_millis_since(services, group);
         let heard = services.memory::<GroupMemory>().watched.lock().get(&group.name).and_then(|watched| watched.heard);
         new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
-        new.after(group.moments.newest(), note.after + 1)
+        new.after(group.points.newest(), note.after + 1)
     });
-    let above = group.moments.kept.iter().map(|moment| &**moment).filter(|moment| Some(moment.id) > group.moments.common);
-    let open: Vec<&Moment> = above.chain(&new).collect();
+    let above = group.points.kept.iter().map(|point| &**point).filter(|point| Some(point.id) > group.points.common);
+    let open: Vec<&ConsistentPoint> = above.chain(&new).collect();
     let confirmed = if open.is_empty() { common::Confirmed::new() } else { common::confirmed(services, context, state, group).await };
     let is_exempt =
         |leader: &IndexUuid| !confirmed.contains_key(leader) && (group.has_promoted(leader) || state.lifecycle.was_deleted(leader));
@@ -167,61 +167,61 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     let newest = note.after + u64::from(new.is_some());
     let is_quiet = open.is_empty() && note.deleted.is_empty();
     if new.is_some() || note.common.is_some() || !note.deleted.is_empty() {
-        submit(services, context, GroupCommand::NoteMoment(note)).await?;
+        submit(services, context, GroupCommand::NotePoint(note)).await?;
     }
     let now = services.cluster.state();
-    let moments = &now.group(&group.name)?.moments;
+    let points = &now.group(&group.name)?.points;
     watch(services, &group.name, |watched| {
         watched.waiting_for = reached.waiting_for;
-        watched.heard = response.as_ref().ok().map(|moment| (current_until(moment, asked_millis), asked, moment.age)).or(watched.heard);
-        watched.current.extend(response.as_ref().ok().map(|moment| (newest, (asked, moment.age))));
-        watched.current.retain(|id, _| Some(*id) >= moments.common && moments.get(*id).is_some());
+        watched.heard = response.as_ref().ok().map(|point| (current_until(point, asked_millis), asked, point.age)).or(watched.heard);
+        watched.current.extend(response.as_ref().ok().map(|point| (newest, (asked, point.age))));
+        watched.current.retain(|id, _| Some(*id) >= points.common && points.get(*id).is_some());
     });
     response.map(|_| is_quiet)
 }
 
-/// Returns the last time at which a moment is known to have been current. One that is handed on in a chain keeps its timestamp while the
+/// Returns the last time at which a consistent point is known to have been current. One that is handed on in a chain keeps its timestamp while the
 /// leader is idle, so its age tells. Pure.
-fn current_until(moment: &LeaderMoment, asked_millis: i64) -> i64 {
-    let by_age = asked_millis.saturating_sub(i64::try_from(moment.age.as_millis()).unwrap_or(i64::MAX));
-    if moment.age.is_zero() { moment.at_millis } else { moment.at_millis.max(by_age) }
+fn current_until(point: &LeaderPoint, asked_millis: i64) -> i64 {
+    let by_age = asked_millis.saturating_sub(i64::try_from(point.age.as_millis()).unwrap_or(i64::MAX));
+    if point.age.is_zero() { point.at_millis } else { point.at_millis.max(by_age) }
 }
 
-/// Returns a moment as a diff against the group's newest moment, or `None` if it need not be recorded. Pure.
-fn difference(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
-    let before = group.moments.newest().map(|newest| &newest.indices);
-    let is_changed = |uuid: &IndexUuid| before.and_then(|before| before.get(uuid)).map(Arc::as_ref) != moment.indices.get(uuid);
-    let changed = moment.indices.iter().filter(|(uuid, _)| is_changed(uuid));
-    let new = NewMoment {
-        at_millis: moment.at_millis,
+/// Returns a consistent point as a diff against the group's newest consistent point, or `None` if it need not be recorded. Pure.
+fn difference(state: &ClusterState, group: &Group, point: &LeaderPoint) -> Option<NewPoint> {
+    let before = group.points.newest().map(|newest| &newest.indices);
+    let is_changed = |uuid: &IndexUuid| before.and_then(|before| before.get(uuid)).map(Arc::as_ref) != point.indices.get(uuid);
+    let changed = point.indices.iter().filter(|(uuid, _)| is_changed(uuid));
+    let new = NewPoint {
+        at_millis: point.at_millis,
         elapsed_millis: 0,
         changed: changed.map(|(uuid, position)| (uuid.clone(), position.clone())).collect(),
-        gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
-        metadata: moment.metadata.clone(),
+        gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !point.indices.contains_key(*uuid)).cloned().collect(),
+        metadata: point.metadata.clone(),
         gap_from_millis: None,
     };
-    // Moments drive the clock of a delay, so they are recorded for as long as operations are held back.
-    let is_clock = group.may_hold_back() && (group.moments.holds_back() || awaits_first_release(state, group));
-    let ends_gap = group.moments.newest().is_none_or(|newest| newest.gap_from_millis.is_some());
+    // Consistent points drive the clock of a delay, so they are recorded for as long as operations are held back.
+    let is_clock = group.may_hold_back() && (group.points.holds_back() || awaits_first_release(state, group));
+    let ends_gap = group.points.newest().is_none_or(|newest| newest.gap_from_millis.is_some());
     (ends_gap || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
 }
 
-/// Whether the journal of a member has begun after the released moment. That moment has then released none of its operations. Pure.
+/// Whether the journal of a member has begun after the released consistent point. That consistent point has then released none of its operations. Pure.
 fn awaits_first_release(state: &ClusterState, group: &Group) -> bool {
     let mut journals = state.followers_of(group).into_iter().filter_map(|(_, entry)| state.delays.journals.get(&entry.follower_uuid));
-    journals.any(|journal| group.moments.released.is_some_and(|released| released < journal.first_moment))
+    journals.any(|journal| group.points.released.is_some_and(|released| released < journal.first_point))
 }
 
-/// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained moment lists them.
+/// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained consistent point lists them.
 /// Pure.
-fn departed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<IndexUuid> {
+fn departed(state: &ClusterState, group: &Group, point: &LeaderPoint) -> Vec<IndexUuid> {
     // Such a member leaves with the change of metadata that deletes it. Until then a promotion must open it.
     if !group.may_hold_back() {
         return Vec::new();
     }
-    let is_held = |leader: &IndexUuid| group.moments.kept.iter().any(|kept| kept.indices.contains_key(leader));
+    let is_held = |leader: &IndexUuid| group.points.kept.iter().any(|kept| kept.indices.contains_key(leader));
     let leaders = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid);
-    leaders.filter(|leader| moment.deleted.contains(leader) && !is_held(leader)).cloned().collect()
+    leaders.filter(|leader| point.deleted.contains(leader) && !is_held(leader)).cloned().collect()
 }
 
 fn watch(services: &CcrServices, group: &str, change: impl FnOnce(&mut Watched)) {
@@ -239,7 +239,7 @@ pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupPro
     let mut all = BTreeMap::new();
     for (name, watched) in services.memory::<GroupMemory>().watched.lock().iter() {
         let Some(group) = state.groups.get(name) else { continue };
-        let current = group.moments.common.and_then(|id| watched.current.get(&id));
+        let current = group.points.common.and_then(|id| watched.current.get(&id));
         let attempts = services.rules.of(&group.rule.key()).attempts.into_iter().filter(|_| !group.takes_metadata());
         let progress = GroupProgress {
             age: current.map(|(asked, age)| age.saturating_add(clock::now().saturating_duration_since(*asked))),
@@ -255,27 +255,27 @@ pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupPro
 
 #[cfg(test)]
 mod tests {
-    use super::super::common::tests::moment;
+    use super::super::common::tests::point;
     use super::*;
 
-    fn answered(positions: &[(&str, i64)]) -> LeaderMoment {
-        let indices = moment(0, positions).indices.into_iter().map(|(uuid, position)| (uuid, Arc::unwrap_or_clone(position))).collect();
-        LeaderMoment { indices, ..LeaderMoment::default() }
+    fn answered(positions: &[(&str, i64)]) -> LeaderPoint {
+        let indices = point(0, positions).indices.into_iter().map(|(uuid, position)| (uuid, Arc::unwrap_or_clone(position))).collect();
+        LeaderPoint { indices, ..LeaderPoint::default() }
     }
 
     #[test]
-    fn a_moment_is_recorded_as_a_diff_and_only_if_something_changed_or_is_held_back() {
+    fn a_point_is_recorded_as_a_diff_and_only_if_something_changed_or_is_held_back() {
         let (state, mut group) = (ClusterState::default(), Group::default());
         assert!(difference(&state, &group, &answered(&[])).is_some(), "the first one");
-        group.moments.kept.push(Arc::new(moment(1, &[("a", 1), ("b", 2), ("c", 3)])));
+        group.points.kept.push(Arc::new(point(1, &[("a", 1), ("b", 2), ("c", 3)])));
         let same = answered(&[("a", 1), ("b", 2), ("c", 3)]);
         assert_eq!(difference(&state, &group, &same), None);
         let new = difference(&state, &group, &answered(&[("a", 1), ("b", 4), ("d", -1)])).unwrap();
         assert_eq!((new.changed.len(), new.gone.len()), (2, 1));
-        assert_eq!(new.after(group.moments.newest(), 2), moment(2, &[("a", 1), ("b", 4), ("d", -1)]));
+        assert_eq!(new.after(group.points.newest(), 2), point(2, &[("a", 1), ("b", 4), ("d", -1)]));
         group.options.apply_delay = Duration::from_secs(5);
         assert!(difference(&state, &group, &same).is_some_and(|new| new.changed.is_empty()));
-        group.moments.release(1);
+        group.points.release(1);
         assert_eq!(difference(&state, &group, &same), None);
     }
 }

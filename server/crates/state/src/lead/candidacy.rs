@@ -14,7 +14,7 @@ pub fn is_lead_block(error: &Error) -> bool {
 
 /// All that a cluster has stored about a group that it may lead.
 #[derive(Clone, Copy, Debug)]
-pub struct Seat<'a> {
+pub struct Candidacy<'a> {
     /// The UUID of this cluster.
     pub me: &'a str,
     /// Its state as a voter.
@@ -35,17 +35,17 @@ pub enum Blocked {
     /// Its lease has expired.
     Expired,
     /// The other cluster could take over without the write.
-    Heirs,
+    StandbyInSync,
 }
 
 impl Blocked {
     /// Whether the block normally ends within a round trip to the voters.
     pub fn is_brief(self) -> bool {
-        matches!(self, Blocked::Opening | Blocked::Heirs)
+        matches!(self, Blocked::Opening | Blocked::StandbyInSync)
     }
 }
 
-impl<'a> Seat<'a> {
+impl<'a> Candidacy<'a> {
     /// The newest record that this cluster knows.
     pub fn record(self) -> &'a Record {
         &self.vote.record
@@ -72,10 +72,10 @@ impl<'a> Seat<'a> {
     }
 
     /// Whether the other contender could still be elected as an heir.
-    pub fn other_may_be_heir(self) -> bool {
-        let is_heir = |record: &Record| record.heirs.contains(self.other());
-        planted!(AloneBeforeHeirs, return is_heir(self.record()));
-        is_heir(self.record()) || self.lead.settled.as_deref().is_some_and(is_heir)
+    pub fn other_may_be_in_sync(self) -> bool {
+        let is_in_sync = |record: &Record| record.in_sync.contains(self.other());
+        planted!(AloneBeforeHeirs, return is_in_sync(self.record()));
+        is_in_sync(self.record()) || self.lead.settled.as_deref().is_some_and(is_in_sync)
     }
 
     /// Whether writes may be acknowledged on the word of this incarnation of the other contender: a quorum knows that it is the one.
@@ -110,7 +110,7 @@ impl<'a> Seat<'a> {
             Blocked::Yielding => format!("is being handed over to cluster [{other}]"),
             Blocked::Opening => "has no confirmed lead in this cluster yet".to_owned(),
             Blocked::Expired => "has lost its quorum of voters".to_owned(),
-            Blocked::Heirs => format!("could fail over to cluster [{other}], which lacks the write"),
+            Blocked::StandbyInSync => format!("could fail over to cluster [{other}], which lacks the write"),
         };
         format!("replication group [{}] {why} in epoch [{}]", record.group, record.epoch)
     }
