@@ -16,8 +16,8 @@ use tandem_mapping::{LeafField, Mapping};
 pub struct Delays {
     /// The delayed follower indices, by their own UUID. A journal outlives its group if the group is promoted without the index.
     pub journals: BTreeMap<IndexUuid, Arc<Journal>>,
-    /// The indices that were promoted to an earlier consistent point, with an entry for each shard. A copy that was offline reads here where to
-    /// truncate, so the entry is kept as long as the index exists.
+    /// The indices that were promoted to an earlier consistent point, with an entry for each shard. A copy that was offline reads here
+    /// where to truncate, so the entry is kept as long as the index exists.
     pub cuts: BTreeMap<IndexUuid, Vec<Option<Cut>>>,
 }
 
@@ -30,7 +30,7 @@ pub struct Journal {
     pub is_levelled: bool,
     /// Versions of the leader's metadata, oldest first. The first is in effect. The last covers every operation in the translogs.
     pub metadata: Vec<Arc<IndexMetadata>>,
-    /// The first consistent point that applies to the index. Consistent points from before a delta resync have sequence numbers of another history.
+    /// The first consistent point that applies to the index. Points from before a delta resync have sequence numbers of another history.
     #[serde(rename = "first_moment")]
     pub first_point: u64,
     /// The last fork of its leader that each shard was told to follow by operations.
@@ -174,8 +174,8 @@ pub struct LeaderDeletion<'a> {
 }
 
 impl ClusterState {
-    /// Returns the deletions that the consistent points of a group show, oldest first. An alter deletes nothing that an operator would want back:
-    /// neither the index that its switch replaces, nor the staged index of a run that was cancelled.
+    /// Returns the deletions that the consistent points of a group show, oldest first. An alter deletes nothing that an operator would want
+    /// back: neither the index that its switch replaces, nor the staged index of a run that was cancelled.
     pub fn leader_deletions<'a>(&self, group: &'a Group) -> Vec<LeaderDeletion<'a>> {
         let staged_members = self.followers_of(group).into_iter().filter(|(name, _)| is_staged(name));
         let successors: BTreeSet<&IndexUuid> = staged_members.map(|(_, entry)| &entry.leader_uuid).collect();

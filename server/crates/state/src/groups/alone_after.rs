@@ -11,10 +11,11 @@ use std::time::Duration;
 use tandem_common::feature_level;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 
-/// How long a group that is alone still waits. A follower that is back confirms in this time, so what it has caught up with stays complete.
+/// How long a group that has fallen back to asynchronous replication still waits. A follower that is back confirms in this time, so the
+/// indices that have caught up stay in sync.
 const ALONE_WAIT: Duration = Duration::from_secs(1);
 
-/// The longest `alone_after` among the indices of a group that are alone; zero if none is.
+/// The longest `alone_after` among the indices of a group that have fallen back to asynchronous replication; zero if none is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Waited(Duration);
 

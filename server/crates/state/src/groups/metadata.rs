@@ -54,7 +54,7 @@ impl ReplicationEntry {
 }
 
 impl MetadataPart {
-    /// Returns the part of a follower that has confirmed nothing yet. `version` is that of the state before the command.
+    /// Returns the metadata sync state of a follower that has confirmed nothing yet. `version` is that of the state before the command.
     pub(crate) fn joining(version: u64) -> Self {
         Self { changed: version + 1, ..Self::default() }
     }
@@ -89,7 +89,7 @@ impl MetadataPart {
         self.confirmed >= self.changed.min(version) && !self.unfollowed.contains(name)
     }
 
-    /// Returns the part after the follower has confirmed `version`.
+    /// Returns the metadata sync state after the follower has confirmed `version`.
     #[must_use]
     pub fn after_confirmation(&self, version: u64, unfollowed: &BTreeSet<String>) -> Self {
         let is_news = version >= self.confirmed && (self.confirmed < self.changed || !self.is_awaited || self.unfollowed != *unfollowed);

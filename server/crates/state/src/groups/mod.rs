@@ -113,7 +113,7 @@ pub struct GroupOptions {
     pub apply_delay: Duration,
     /// Whether the leader acknowledges a write only when the follower has it on disk.
     pub synchronous: bool,
-    /// When the leader goes on without its synchronous follower.
+    /// When the leader stops waiting for its follower, and falls back to asynchronous replication.
     #[serde(skip_serializing_if = "AloneAfter::is_unset")]
     pub alone_after: AloneAfter,
     /// Whether the follower forwards document writes to the leader.
@@ -143,7 +143,7 @@ pub struct Failover {
     pub mode: FailoverMode,
     /// The connection aliases of the witnesses.
     pub witnesses: Vec<String>,
-    /// How long a lead lasts without a renewal.
+    /// How long the leader lease lasts without a renewal.
     pub lease: Duration,
     /// The maximum lag with which a follower may take over even though it may lack acknowledged writes.
     pub max_loss: Duration,

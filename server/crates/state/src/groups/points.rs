@@ -1,5 +1,5 @@
-//! Consistent points. A consistent point is a consistent cut of a group, with one sequence number per shard. If write A was acknowledged before
-//! write B began, then every consistent point that includes B also includes A.
+//! Consistent points. Each is a cut through a group, with one sequence number per shard. If write A was acknowledged before write B began,
+//! then every consistent point that includes B also includes A.
 //!
 //! Indices are identified by their UUID in the leader cluster, because a consistent point may name an index that is not followed yet.
 
@@ -15,7 +15,7 @@ pub const POINTS_MAX: usize = 512;
 /// The maximum number of sequence numbers in all groups of a cluster.
 pub const SEQ_NOS_MAX: usize = 200_000;
 
-/// The indices of a consistent point, by the UUID of the leader index. Consistent points share the entries that did not change.
+/// The indices of a consistent point, by the UUID of the leader index. Points share the entries that did not change.
 pub type IndexPositions = BTreeMap<IndexUuid, Arc<IndexPosition>>;
 
 /// A consistent state of all indices of a group.
@@ -25,17 +25,17 @@ pub struct ConsistentPoint {
     pub id: u64,
     /// The wall clock of the cluster that took it, in epoch milliseconds. Only a label, never used to measure delays.
     pub at_millis: i64,
-    /// The follower's total time in contact with the leader when the consistent point was stored, in monotonic milliseconds. Delays are measured on
-    /// this clock.
+    /// The follower's total time in contact with the leader when the consistent point was stored, in monotonic milliseconds. Delays are
+    /// measured on this clock.
     pub heard_millis: u64,
-    /// The indices that the group had on the leader. An index that an earlier consistent point has and this one lacks was deleted.
+    /// The indices that the group had on the leader. An index that an earlier point has and this one lacks was deleted.
     pub indices: IndexPositions,
     /// Set if a gap follows: from this time on the leader's clock until the next consistent point, the leader's state is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gap_from_millis: Option<i64>,
 }
 
-/// One leader index in a moment.
+/// One leader index in a consistent point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IndexPosition {
     /// The name of the leader index.
@@ -75,7 +75,7 @@ impl ConsistentPoint {
         self.indices.values().map(|index| index.checkpoints.len().max(1)).sum()
     }
 
-    /// Returns the indices of this moment that `next` lacks.
+    /// Returns the indices of this consistent point that `next` lacks.
     pub fn deleted_by<'a>(&'a self, next: &'a ConsistentPoint) -> impl Iterator<Item = &'a Arc<IndexPosition>> {
         self.indices.iter().filter(|(uuid, _)| !next.indices.contains_key(*uuid)).map(|(_, index)| index)
     }
@@ -107,8 +107,8 @@ impl ConsistentPoints {
         self.newest().map(|point| &point.indices) != self.released().map(|point| &point.indices)
     }
 
-    /// Returns the consistent point to release next: the newest one that is at least `delay` older than the last stored consistent point and not after the
-    /// common checkpoint. `None` if it is already released.
+    /// Returns the consistent point to release next: the newest one that is at least `delay` older than the last stored one and not after
+    /// the common checkpoint. `None` if it is already released.
     pub fn due(&self, delay: Duration) -> Option<&Arc<ConsistentPoint>> {
         let until = self.newest()?.heard_millis.checked_sub(u64::try_from(delay.as_millis()).ok()?)?;
         let due = self.kept.iter().rev().find(|point| Some(point.id) <= self.common && point.heard_millis <= until)?;

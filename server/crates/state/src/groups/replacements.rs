@@ -77,7 +77,8 @@ impl ClusterState {
         holder.aliases.contains_key(alias) && !self.replications.get(&holder.name).is_some_and(|source| source.is_running())
     }
 
-    /// Outside a group: returns an unfinished copy that is `index` or replaces it, and that will get its aliases without a person's help.
+    /// Outside a group: returns an unfinished copy that is `index` or replaces it, and that will get its aliases without an operator's
+    /// help.
     pub fn copy_awaiting_aliases(&self, index: &str) -> Option<&str> {
         let runs = |name: &str| self.replications.get(name).is_some_and(|entry| entry.state == ReplicationState::Running);
         let sources = self.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && entry.taken.is_none());

@@ -1,13 +1,13 @@
-//! Thins out the consistent points of a group. It keeps one per second for the last minute, one per 10 s for the last ten minutes, and one per minute
-//! before that.
+//! Thins out the consistent points of a group. It keeps one per second for the last minute, one per 10 s for the last ten minutes, and one
+//! per minute before that.
 //!
 //! Ages are measured in `heard_millis`, the time in contact with the leader, so thinning is deterministic and unaffected by clock jumps.
 
 use super::ConsistentPoints;
 
-/// The tiers, youngest first. Each has a maximum age, a distance between kept consistent points, and a weight. If there are still too many moments,
-/// the next to be dropped is the one that leaves the smallest gap divided by its weight. So old consistent points are dropped first, but no tier is
-/// emptied.
+/// The tiers, youngest first. Each has a maximum age, a distance between kept consistent points, and a weight. If there are still too many
+/// points, the next to be dropped is the one that leaves the smallest gap divided by its weight. So old consistent points are dropped
+/// first, but no tier is emptied.
 const TIERS: [Tier; 3] = [
     Tier { age_millis: 60_000, step_millis: None, weight: 1 },
     Tier { age_millis: 600_000, step_millis: Some(10_000), weight: 30 },
@@ -22,8 +22,9 @@ struct Tier {
 }
 
 impl ConsistentPoints {
-    /// Thins out the consistent points, and then drops more until both bounds hold. The oldest, the newest, the common and the released consistent point are
-    /// always kept. The last moment before an index deletion is dropped only as a last resort, and those around a gap only for the bounds.
+    /// Thins out the consistent points, and then drops more until both bounds hold. The oldest, the newest, the common and the released
+    /// point are always kept. The last point before an index deletion is dropped only as a last resort, and those around a gap only for the
+    /// bounds.
     pub fn thin(&mut self, points_max: usize, seq_nos_max: usize) {
         let mut position = 1;
         while position + 1 < self.kept.len() {

@@ -58,8 +58,8 @@ impl CrossFork {
         Ok(())
     }
 
-    /// Drops the consistent points that lie beyond the fork. A consistent point does not say which history it is of, so that includes any that the leader has
-    /// taken since it forked.
+    /// Drops the consistent points that lie beyond the fork. A point does not say which history it belongs to, so that includes any that
+    /// the leader has taken since it forked.
     fn void_points(&self, state: &mut ClusterState, name: &str, first_point: u64, abandoned: &[Arc<IndexMetadata>]) -> Result<()> {
         let Some(group) = state.group_of_follower(name).map(|group| group.name.clone()) else { return Ok(()) };
         let first_mapping = abandoned.iter().map(|known| known.mapping.version).min();
@@ -72,7 +72,7 @@ impl CrossFork {
         };
         let group = state.group_mut(&group)?;
         if group.points.void(is_beyond) {
-            // A consistent point, a release or a promotion that is under way may build on a dropped consistent point.
+            // A new consistent point, a release or a promotion that is under way may build on a dropped point.
             group.epoch += 1;
         }
         Ok(())

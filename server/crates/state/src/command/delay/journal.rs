@@ -68,7 +68,7 @@ pub(in crate::command) fn begin_holding(state: &mut ClusterState, name: &str) {
     settle_aliases(state, name);
 }
 
-/// Updates the journals of a group after it has stored a consistent point. `changed` is the leader's metadata that changed in that moment.
+/// Updates the journals of a group after it has stored a consistent point. `changed` is the leader's metadata that changed at that point.
 pub(in crate::command) fn note_point(state: &mut ClusterState, group: &str, changed: &[Arc<IndexMetadata>]) {
     forget_deleted(state);
     names::give_free_names(state, group);
@@ -85,7 +85,8 @@ pub(in crate::command) fn note_point(state: &mut ClusterState, group: &str, chan
     }
 }
 
-/// Starts the journal of an index that follows again. The consistent points that its group has by now may be of the history that it gave up.
+/// Starts the journal of an index that follows again. The consistent points that its group has by now may be of the history that it gave
+/// up.
 pub(in crate::command) fn note_following_again(state: &mut ClusterState, name: &str) {
     let Some(first_point) = state.group_of_follower(name).map(|group| group.points.last_id + 1) else { return };
     let Some(follower) =

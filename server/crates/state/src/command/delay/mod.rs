@@ -1,7 +1,7 @@
 //! The commands of delayed followers, and the steps that a delay adds to the commands of groups.
 //!
-//! A delayed follower stores what its leader sends, but applies it only when a consistent point that includes it is released. Each shard has a
-//! ceiling, the highest sequence number that it may apply. Metadata waits in the follower's [`crate::delay::Journal`]. One command
+//! A delayed follower stores what its leader sends, but applies it only when a consistent point that includes it is released. Each shard
+//! has a ceiling, the highest sequence number that it may apply. Metadata waits in the follower's [`crate::delay::Journal`]. One command
 //! releases both operations and metadata.
 
 mod fork;

@@ -1,4 +1,5 @@
-//! Promotion of a delayed group: each index gets the metadata of the chosen consistent point, and each shard a sequence number to truncate at.
+//! Promotion of a delayed group: each index gets the metadata of the chosen consistent point, and each shard a sequence number to truncate
+//! at.
 
 use super::super::{Facts, StopReplication};
 use super::{journal, metadata, names, release};
@@ -76,7 +77,7 @@ pub(in crate::command) fn begin_promotion(
         }
     }
     if !way_back.is_some_and(|way_back| way_back.partial) {
-        // An alias must not point to an index that the leader did not have at that moment.
+        // An alias must not point to an index that the leader did not have at that point.
         for name in members {
             let Some(leader) = state.replications.get(&name).map(|entry| entry.leader_uuid.clone()) else { continue };
             let has = |point: &Arc<ConsistentPoint>| point.indices.contains_key(&leader);
@@ -108,8 +109,8 @@ pub(in crate::command) fn stop_holding(state: &mut ClusterState, name: &str) {
     release::release_all(state, None, name);
 }
 
-/// Marks the members whose leader index had the same name as a promoted one. Once that index is brought back, their deletions are the less likely ones
-/// to be meant.
+/// Marks the members whose leader index had the same name as a promoted one. Once that index is brought back, their deletions are the less
+/// likely ones to be meant.
 fn supersede_namesakes(state: &mut ClusterState, members: &[String], promoted: &str) {
     let Some(wanted) = state.indices.get(promoted).map(|index| index.wanted_name().to_owned()) else { return };
     for member in members {
@@ -146,7 +147,7 @@ fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, cut_poin
     Ok(())
 }
 
-/// Ends the journal of an index at `moment`, or at its newest metadata.
+/// Ends the journal of an index at `point`, or at its newest metadata.
 fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, point: Option<&ConsistentPoint>, gets_its_name: bool) {
     let Some(entry) = state.replications.get(name).cloned() else { return };
     let Some(journal) = state.journal_mut(&entry.follower_uuid) else { return };
@@ -161,7 +162,7 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, point: Option<&
     }
 }
 
-/// Returns the renames that give a `.held-` index its real name, if its leader had that name at `moment`. If the follower of a deleted
+/// Returns the renames that give a `.held-` index its real name, if its leader had that name at `point`. If the follower of a deleted
 /// index has the name, it is renamed too, because a promotion deletes nothing.
 fn renames_of(state: &ClusterState, name: &str, point: Option<&ConsistentPoint>, is_newest: bool) -> Vec<(String, String)> {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return Vec::new() };

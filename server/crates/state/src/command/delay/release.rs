@@ -17,11 +17,12 @@ pub struct ReleasePoint {
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The consistent point to release. It must be due, and the group must not be paused. `None` releases everything and ends the delay, which
-    /// requires `apply_delay` to be zero.
+    /// The consistent point to release. It must be due, and the group must not be paused. `None` releases everything and ends the delay,
+    /// which requires `apply_delay` to be zero.
     #[serde(rename = "moment")]
     pub point: Option<u64>,
-    /// The follower indices to delete: the consistent point lacks their leader indices, and the leader cluster has confirmed that they are gone.
+    /// The follower indices to delete: the consistent point lacks their leader indices, and the leader cluster has confirmed that they are
+    /// gone.
     pub deleted: Vec<IndexUuid>,
     /// The highest op term in the translogs of each of them. With it, the index is kept as deleted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -67,7 +68,7 @@ impl ReleasePoint {
     }
 }
 
-/// Raises the ceilings of a follower to the checkpoints of a consistent point, and applies the metadata of that moment.
+/// Raises the ceilings of a follower to the checkpoints of a consistent point, and applies the metadata of that point.
 fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, point: &ConsistentPoint) {
     journal::begin_holding(state, name);
     let Some(entry) = state.replications.get(name).cloned() else { return };

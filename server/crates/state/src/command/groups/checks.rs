@@ -69,7 +69,7 @@ impl ClusterState {
     /// `illegal_argument_exception` if this cluster follows the group, or is bound to another follower of a group of that name.
     pub fn adopted(&self, announced: &Group) -> Result<Group> {
         let mut group = announced.for_leader(announced.peer.clone());
-        // Only lead commands switch failover on and off.
+        // Only the commands of the leader election switch failover on and off.
         group.options.failover = None;
         group.options.alone_after = self.merged_alone_after(announced);
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };

@@ -23,7 +23,7 @@ pub struct ConfirmMetadata {
 }
 
 impl ConfirmMetadata {
-    /// Returns the part after this command, or `None` if it changes nothing.
+    /// Returns the metadata sync state after this command, or `None` if it changes nothing.
     pub fn next_part(&self, state: &ClusterState) -> Option<MetadataPart> {
         let group = state.groups.get(&self.group)?;
         if group.is_followed() || !group.options.synchronous || group.peer.uuid != self.follower || self.version > state.version {
@@ -31,7 +31,7 @@ impl ConfirmMetadata {
         }
         let next = match &group.confirmed {
             Some(part) => part.after_confirmation(self.version, &self.unfollowed),
-            // The follower has just been upgraded. It stays an heir, and changes wait for it from now on.
+            // The follower has just been upgraded. It stays an in-sync standby, and changes wait for it from now on.
             None => MetadataPart { is_awaited: true, unfollowed: self.unfollowed.clone(), ..MetadataPart::joining(state.version) },
         };
         let next = MetadataPart { keeps_sources: self.keeps_sources, ..next };

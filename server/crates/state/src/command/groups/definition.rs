@@ -72,7 +72,7 @@ impl PutGroup {
             return Err(stale(name));
         }
         let mut group = self.group.clone();
-        // Only lead commands switch failover on and off.
+        // Only the commands of the leader election switch failover on and off.
         group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
         group.options.alone_after = state.merged_alone_after(&self.group);
         let kept = Arc::clone(&state.deleted_definitions);
@@ -200,7 +200,7 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
         epoch: before.epoch + 1,
         ..before.clone()
     };
-    // Consistent points from another leader cluster do not apply. Consistent points taken without a delay have no metadata, so they cannot be released.
+    // Consistent points from another leader cluster do not apply. Those taken without a delay have no metadata, so they cannot be released.
     if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
         group.points.clear();
     }

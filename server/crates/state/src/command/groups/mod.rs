@@ -43,7 +43,7 @@ pub enum GroupCommand {
     Adopt(AdoptGroup),
     /// Drops a group that a follower had announced.
     Withdraw(WithdrawGroup),
-    /// Sets when the leader goes on without its follower.
+    /// Sets when the leader falls back to asynchronous replication.
     SetAloneAfter(SetAloneAfter),
     /// Pauses a group.
     Pause(PauseGroup),

@@ -1,4 +1,4 @@
-//! Stores the consistent points of a group, advances its common checkpoint, and keeps the consistent points within their bounds.
+//! Stores the consistent points of a group, advances its common checkpoint, and keeps the points within their bounds.
 
 use super::super::delay;
 use super::stale;
@@ -16,12 +16,12 @@ pub struct NotePoint {
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The id of the last moment as the submitter saw it. `moment` is relative to that one, and gets the next id.
+    /// The id of the last consistent point as the submitter saw it. `point` is relative to that one, and gets the next id.
     pub after: u64,
     /// The new consistent point, if there is one.
     #[serde(rename = "moment")]
     pub point: Option<NewPoint>,
-    /// The id of the newest consistent point that is confirmed on every shard, if it has advanced. It may be the new consistent point.
+    /// The id of the newest consistent point that is confirmed on every shard, if it has advanced. It may be the new point.
     pub common: Option<u64>,
     /// The leader indices that no longer exist and whose followers leave the group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

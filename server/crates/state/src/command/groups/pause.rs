@@ -28,7 +28,7 @@ pub struct ResumeGroup {
     pub resumed: Vec<ResumeReplication>,
     /// The members that share no history with their leader any more, and are replaced by a new bootstrap.
     pub replaced: Vec<StartReplication>,
-    /// Present if the group follows a leader that was put back to an older state: the members that cannot follow it, which are retired.
+    /// Present if the group follows a leader that was restored from a backup: the members that cannot follow it, which are retired.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rewound: Option<Vec<Removal>>,
 }

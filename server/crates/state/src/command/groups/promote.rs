@@ -76,7 +76,7 @@ impl PromoteGroup {
         let promotion = delay::begin_promotion(state, facts, &self.group, &stops, self.way_back.as_ref())?;
         let chosen = self.way_back.as_ref().and_then(|way_back| way_back.point);
         let point = chosen.map_or(group.points.newest(), |id| group.points.get(id));
-        // The aliases of a group that takes its metadata as a whole have their write flags, and may be newer than any moment.
+        // The aliases of a group that takes its metadata as a whole have their write flags, and may be newer than any consistent point.
         let point = point.filter(|_| !group.takes_metadata() || chosen.is_some());
         for (stop, leader) in stops.iter().zip(&leaders) {
             stop.fork(state)?;

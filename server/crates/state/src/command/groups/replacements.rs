@@ -1,7 +1,7 @@
 //! Keeps the sources of unfinished copies in their place, and opens them if the group is promoted meanwhile.
 //!
-//! A command first gives every member the aliases of its leader index ([`lift`]), then makes its changes, and then moves aliases back to the
-//! sources that remain ([`impose`]).
+//! A command first gives every member the aliases of its leader index ([`lift`]), then makes its changes, and then moves aliases back to
+//! the sources that remain ([`impose`]).
 
 use super::super::Facts;
 use super::super::retired::reinstate;

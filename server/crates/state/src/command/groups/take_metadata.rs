@@ -274,7 +274,7 @@ impl TakenIndex {
     }
 }
 
-/// Notes that a leader index has a member again. Returns whether its earlier follower was promoted alone.
+/// Records that a leader index has a member again. Returns whether its earlier follower was promoted alone.
 fn forget_promotion(state: &mut ClusterState, member: &str, leader: &IndexUuid) -> bool {
     let group = state.group_of_follower(member).filter(|group| group.promoted.contains(leader)).map(|group| group.name.clone());
     let group = group.filter(|_| state.feature_level >= feature_level::REPLACEMENTS);
