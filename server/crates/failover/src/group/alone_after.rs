@@ -44,6 +44,7 @@ pub async fn set_alone_after(
     if !group.options.synchronous {
         return Err(Error::illegal_argument(format!("replication group [{name}] is not synchronous, so no write waits for its follower")));
     }
+
     let stored = group.options.alone_after;
     let mut release = accept_data_loss.then_some(FenceRelease::DataLossAccepted);
     if group.is_followed() {
@@ -53,18 +54,22 @@ pub async fn set_alone_after(
         group.options.alone_after = with_limit(stored.or_later(read(&leader.alone_after)?), limit);
         Command::Group(Box::new(command(name, group.options.alone_after, release))).check_fences(&services.cluster.state())?;
     } else {
-        // An equal limit is dated too, because the follower may have another that has not arrived.
+        // An equal limit gets a new timestamp too, because the follower may have another that has not arrived.
         group.options.alone_after = stored.changed_to(limit, clock::wall_millis());
         if limit.is_some() && stored.limit.is_none() {
             let change = Command::Group(Box::new(command(name, group.options.alone_after, None)));
             release = Some(synchronous::settings::release_group(services, context, &group, &change, accept_data_loss).await?);
         }
     }
+
     log::info!(group = name, ?limit, "setting alone_after of a replication group");
     publish(services, context, command(name, group.options.alone_after, release)).await?;
+
     if group.is_followed() {
         return tell(services, context, &group, Purpose::Announce).await.map(drop);
     }
+
+    // Give the follower a short time to confirm the new value. It is already stored here, so a timeout is only a warning.
     let changed = services.cluster.state().group(name)?.awaited_metadata().map_or(0, |part| part.last_change());
     let has_it = |now: &ClusterState| now.groups.get(name)?.awaited_metadata().filter(|part| part.has_confirmed(changed)).map(drop);
     let waiting = Context::with_timeout(Subject::Node, ACTION, if accept_data_loss { Duration::ZERO } else { CONFIRM_WAIT });
@@ -79,7 +84,8 @@ fn command(group: &str, alone_after: AloneAfter, release: Option<FenceRelease>) 
 }
 
 fn require_leader_level(leader: &TakeMomentResponse) -> Result<()> {
-    let (needed, name) = (feature_level::GROUP_ALONE_AFTER, &leader.cluster_name);
+    let needed = feature_level::GROUP_ALONE_AFTER;
+    let name = &leader.cluster_name;
     if leader.leader_level >= needed {
         return Ok(());
     }
@@ -99,35 +105,37 @@ fn read(offered: &[u8]) -> Result<AloneAfter> {
     serde_json::from_slice(offered).map_err(|_| Error::illegal_argument("[alone_after] of the leader cannot be read"))
 }
 
-/// Returns the value for a group that is put with the limit of `wish`, or that keeps its value if there is no wish.
+/// Returns the value for a group that is put with the `requested` limit, or that keeps its value if the request omits it.
 ///
 /// # Errors
-/// A cluster is below feature level 11. The wish repeats a limit that the leader has changed since; its value is stored here then.
+/// A cluster is below feature level 11. The request repeats a limit that the leader has changed since; its value is stored here then.
 pub(crate) async fn of_definition(
     services: &CcrServices,
     state: &ClusterState,
     group: &Group,
-    wish: Option<AloneAfter>,
+    requested: Option<AloneAfter>,
     leader: &TakeMomentResponse,
 ) -> Result<AloneAfter> {
     let name = &group.name;
     let stored = state.groups.get(name).map(|stored| stored.options.alone_after).unwrap_or_default();
     let latest = stored.or_later(read(&leader.alone_after)?);
     take(services, name, &leader.alone_after).await?;
-    let Some(wish) = wish.filter(|wish| wish.limit != latest.limit) else { return Ok(latest) };
-    // An edit of another field sends back the outdated limit that it has read here. That looks the same as a wish to undo the change.
-    if wish.limit == stored.limit && group.options.synchronous && state.followed_group(name).is_ok() {
+    let Some(requested) = requested.filter(|requested| requested.limit != latest.limit) else { return Ok(latest) };
+    // An edit of another field sends back the outdated limit that it has read here. That looks the same as a request to undo the change.
+    if requested.limit == stored.limit && group.options.synchronous && state.followed_group(name).is_ok() {
         return Err(Error::illegal_argument(format!(
             "[alone_after] of replication group [{name}] was changed in cluster [{}], and this cluster has only now taken it; read the \
              group again, and repeat the request",
             leader.cluster_name
         )));
     }
-    if wish.limit.is_some() {
+
+    if requested.limit.is_some() {
         state.require_feature_level(feature_level::GROUP_ALONE_AFTER, FEATURE)?;
         require_leader_level(leader)?;
     }
-    let wanted = with_limit(latest, wish.limit);
+
+    let wanted = with_limit(latest, requested.limit);
     if state.followed_group(name).is_ok() {
         Command::Group(Box::new(command(name, wanted, None))).check_fences(&services.cluster.state())?;
     }

@@ -29,6 +29,7 @@ pub(super) async fn confirmed(services: &CcrServices, context: &Context, state: 
             }
         }
     }
+
     let asked = by_node.into_iter().map(|(node, shards)| ask(services, context, node, GetConfirmed(shards), ASK_LIMIT));
     let mut confirmed = Confirmed::new();
     for ((follower, number), checkpoint) in tandem_common::join_all(asked).await.into_iter().flatten().flatten() {
@@ -57,8 +58,8 @@ pub(super) struct Reached {
     pub(super) waiting_for: Vec<String>,
 }
 
-/// Compares the consistent points above the common checkpoint, oldest first, with the confirmed checkpoints. `is_exempt` selects the leader indices
-/// that this cluster no longer follows. Pure.
+/// Compares the consistent points above the common checkpoint, oldest first, with the confirmed checkpoints. `is_exempt` selects the leader
+/// indices that this cluster no longer follows. Pure.
 pub(super) fn reached(points: &[&ConsistentPoint], confirmed: &Confirmed, is_exempt: &dyn Fn(&IndexUuid) -> bool) -> Reached {
     let Some(newest) = points.last() else { return Reached::default() };
     let has = |uuid: &IndexUuid, position: &IndexPosition| {

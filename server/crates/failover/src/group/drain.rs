@@ -19,9 +19,9 @@ use tandem_state::groups::{Group, IndexPosition};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// The same for the listing of a leader that takes no part in groups.
+/// The same for the listing of a leader that does not support groups.
 const LISTING_LIMIT: Duration = Duration::from_secs(2);
-/// The maximum attempts of the request for a moment. Taking a consistent point may fail although the leader is up.
+/// The maximum attempts of the request for a consistent point. Taking one may fail although the leader is up.
 const ATTEMPTS: usize = 5;
 /// How many members are polled concurrently.
 const AT_ONCE: usize = 64;
@@ -35,11 +35,13 @@ pub(super) async fn drain(
     only: &[String],
     limit: Duration,
 ) -> (Vec<Promoted>, Vec<String>) {
-    let (drain, state) = (Drain::within(limit), services.cluster.state());
+    let drain = Drain::within(limit);
+    let state = services.cluster.state();
     let mut leader = match state.groups.get(name).filter(|group| !leader_takes_part(services, group)) {
         Some(group) => Leader::Listed(Box::new(list(services, group, only, limit).await)),
         None => Leader::Asked(Asked::default()),
     };
+
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
@@ -57,9 +59,9 @@ pub(super) async fn drain(
 
 /// What a drain knows of the indices that the group must have.
 enum Leader {
-    /// It takes part in groups, and is asked for a moment.
+    /// The leader supports groups, and is asked for a consistent point.
     Asked(Asked),
-    /// It takes no part in groups, and only lists its indices.
+    /// The leader does not support groups, and only lists its indices.
     Listed(Box<Listed>),
 }
 
@@ -105,11 +107,13 @@ async fn against_point(round: Round<'_>, asked: &mut Asked) -> Option<Observed> 
     let request = async { if wants_point { Some(leader_calls::take_moment(services, state, group, ASK_LIMIT).await) } else { None } };
     let (members, response) = tokio::join!(observe_members(services, context, state, group, only), request);
     asked.attempts += 1;
+
     let is_heard = members.iter().any(|seen| seen.leader_answered);
     let is_silent = matches!(&response, Some(Err(error)) if error.is_unreachable_or_timeout()) && !is_heard;
     if let Some(Ok(point)) = response {
         asked.point = Some(point);
     }
+
     let can_take = follows_whole && (asked.point.is_some() || is_heard);
     if can_take && !asked.is_taken && !drain.left().is_zero() {
         let taken = clock::timeout(drain.left(), super::metadata::take_now(services, &group.name)).await;
@@ -117,6 +121,7 @@ async fn against_point(round: Round<'_>, asked: &mut Asked) -> Option<Observed> 
             matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
         return None;
     }
+
     let lacks_metadata = asked.point.as_ref().map_or(wants_point && !is_silent, |point| !has_metadata(state, group, point));
     // Otherwise aliases would stay on an index that the leader has replaced.
     let is_replacing = can_take && !group.replacements.is_empty();
@@ -125,25 +130,28 @@ async fn against_point(round: Round<'_>, asked: &mut Asked) -> Option<Observed> 
     Some(Observed { members, unfollowed, is_behind })
 }
 
-/// Lists the indices of a leader that takes no part in groups. They get half of `limit` to start; the other half is for the documents.
+/// Lists the indices of a leader that does not support groups. They get half of `limit` to start; the other half is for the documents.
 #[tandem_common::boxed]
 async fn list(services: &CcrServices, group: &Group, only: &[String], limit: Duration) -> Listed {
     let alias = &group.rule.leader_alias;
     let listed = services.source(alias).list(services, alias, wire::WatchIndicesRequest::default(), LISTING_LIMIT).await;
     let until_millis = clock::wall_millis().saturating_add((limit / 2).as_millis() as i64);
-    Listed { there: listed.ok().filter(|_| only.is_empty()).unwrap_or_default(), starts: Drain::within(limit / 2), until_millis }
+    let there = if only.is_empty() { listed.unwrap_or_default() } else { Default::default() };
+    Listed { there, starts: Drain::within(limit / 2), until_millis }
 }
 
 /// Lets the source drain each member, after which nothing more can be had. Returns `None`, after a pause, while members are still to come.
 #[tandem_common::boxed]
 async fn against_listing(round: Round<'_>, listed: &Listed) -> Option<Observed> {
     let Round { services, context, state, group, only, drain } = round;
-    let (unfollowed, attempts) = (not_started(state, group, &listed.there), services.rules.of(&group.rule.key()).attempts);
+    let unfollowed = not_started(state, group, &listed.there);
+    let attempts = services.rules.of(&group.rule.key()).attempts;
     let is_hopeless = |attempt: &Attempt| attempt.failure.is_some() && !(1..listed.until_millis).contains(&attempt.retry_millis);
     let awaits_start = !group.is_paused() && !unfollowed.iter().all(|leader| attempts.get(leader).is_some_and(is_hopeless));
     if listed.starts.goes_on(awaits_start).await {
         return None;
     }
+
     let source = services.source(&group.rule.leader_alias);
     let mut members: Vec<String> = state.followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
     members.retain(|name| only.is_empty() || only.contains(name));
@@ -189,6 +197,7 @@ pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Resul
     if unfinished.is_empty() || leader_calls::take_moment(services, &state, group, ASK_LIMIT).await.is_err() {
         return Ok(());
     }
+
     let reason = format!(
         "replication group [{name}] was not promoted: its leader answers, and [{}] is not complete here yet. Let it finish, or promote with \
          [drain_timeout=0] to open the indices that it replaces and give up the writes to it",

@@ -1,4 +1,5 @@
-//! Repeats a force merge on the standby. It builds its own segments, so they would otherwise keep the documents that the leader has expunged.
+//! Repeats a force merge on the standby. It builds its own segments, so they would otherwise keep the documents that the leader has
+//! expunged.
 
 use crate::peers::calls::{self, MergeOnStandby, StandbyMerge};
 use crate::{group, peers};
@@ -32,6 +33,7 @@ pub async fn in_both_regions(services: &CcrServices, context: &Context, names: I
     let indices = resolve::indices(&services.cluster.state(), &names, Purpose::Open)?;
     context.audit.add_indices(indices.iter().map(|index| &index.name));
     let mut header = broadcast::execute(services, context, names, order).await?;
+
     for failure in on_standby(services, context, &indices, order).await {
         header.total += 1;
         header.failed += 1;
@@ -58,6 +60,7 @@ pub async fn on_standby(
     if members.is_empty() {
         return Vec::new();
     }
+
     let standby = &group.peer.name;
     let mut failures: Vec<ShardFailure> = match peers::reach(services, &group.peer, IDENTIFY_TIMEOUT).await {
         Ok((_, level)) if level < feature_level::STANDBY_FORCE_MERGE => {
@@ -79,6 +82,7 @@ pub async fn on_standby(
         }
         Err(error) => members.into_iter().flat_map(|index| fail_each_shard(index, &error)).collect(),
     };
+
     for failure in &mut failures {
         let reason = format!("the standby [{standby}] has not merged its copy: {}", failure.reason);
         *failure.reason = Error::UnavailableShards { reason };
@@ -117,6 +121,7 @@ pub(crate) async fn answer(services: &CcrServices, state: &ClusterState, caller:
     if group.is_paused() {
         return Err(Error::illegal_argument("its replication group is paused"));
     }
+
     let context = Context::with_timeout(Subject::Node, ACTION, CATCH_UP_TIMEOUT);
     let find_copy = |state: &ClusterState| {
         let index = state.indices.get(&merge.index)?;
@@ -130,11 +135,14 @@ pub(crate) async fn answer(services: &CcrServices, state: &ClusterState, caller:
         .wait_for(&context, find_copy)
         .await
         .ok_or_else(|| Error::illegal_argument("it has no started copy of the index"))?;
+
+    // The merge can expunge only the deletions that have arrived, so each shard first reaches the leader's checkpoint.
     for (shard, checkpoint) in &merge.checkpoints {
         let refreshed = refresh_follower(services, &context, &index, *shard, *checkpoint, RefreshPolicy::Immediate).await;
         // Not a timeout, after which the caller would drop its connection.
         refreshed.map_err(|error| Error::UnavailableShards { reason: format!("it has not caught up: {error}") })?;
     }
+
     let order = BroadcastAction::ForceMerge { max_segments: merge.max_segments, only_primaries: merge.only_primaries };
     Ok(broadcast::run_unchecked(services, &context, &services.cluster.state(), slice::from_ref(&index), order).await.failures)
 }

@@ -20,7 +20,7 @@ const TELL_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 pub(crate) struct LeaderPoint {
     pub(crate) at_millis: i64,
-    /// How long ago the cluster that leads the indices was last known to be at this moment.
+    /// How long ago the cluster that leads the indices was last known to be at this point.
     pub(super) age: Duration,
     pub(crate) indices: BTreeMap<IndexUuid, IndexPosition>,
     /// The index metadata that differs from the newest recorded consistent point. Present only if the group may hold operations back.
@@ -36,7 +36,7 @@ pub(crate) async fn tell(services: &CcrServices, context: &Context, group: &Grou
     services.remotes.get(&state, &group.rule.leader_alias)?.take_moment(request, TELL_LIMIT).await
 }
 
-/// Asks the leader for a moment of a group of `state`.
+/// Asks the leader for a consistent point of a group of `state`.
 pub(crate) async fn take_moment(services: &CcrServices, state: &ClusterState, group: &Group, limit: Duration) -> Result<LeaderPoint> {
     let request = wire::TakeMomentRequest {
         with_metadata: group.may_hold_back(),
@@ -81,7 +81,8 @@ pub(super) fn announced(state: &ClusterState, group: &Group) -> Result<Bytes> {
 }
 
 fn request(state: &ClusterState, group: &Group, purpose: Purpose) -> Result<wire::TakeMomentRequest> {
-    let (json, role) = (announced(state, group)?, roles::leader_role(group.rule.roles.as_ref()));
+    let json = announced(state, group)?;
+    let role = roles::leader_role(group.rule.roles.as_ref());
     Ok(wire::TakeMomentRequest { group: json, role, purpose: purpose.into(), feature_level: state.feature_level, ..Default::default() })
 }
 
@@ -106,6 +107,7 @@ fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderPoint> {
         deleted: response.deleted.into_iter().map(IndexUuid).collect(),
         ..LeaderPoint::default()
     };
+
     for index in response.indices {
         if !index.metadata.is_empty() {
             point.metadata.push(Arc::new(tandem_following::leader::read_metadata_at(&index.metadata, level)?));

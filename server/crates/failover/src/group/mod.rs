@@ -1,8 +1,9 @@
 //! Replication groups: indices that are followed, paused, verified and promoted as one, and their consistent points.
 //!
-//! The follower's cluster manager runs one task per group (`point_task`), which asks the leader for a moment once a second and advances
-//! the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all primaries
-//! (`take`), or passes on a consistent point from its own leader. A second task takes the leader's `metadata`, new indices included.
+//! The follower's cluster manager runs one task per group (`point_task`), which asks the leader for a consistent point once a second and
+//! advances the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all
+//! primaries (`take`), or passes on a consistent point from its own leader. A second task takes the leader's `metadata`, new indices
+//! included.
 
 pub(crate) mod activity;
 pub(crate) mod alone_after;
@@ -72,7 +73,8 @@ pub(crate) fn leader_takes_part(services: &CcrServices, group: &Group) -> bool {
 
 /// Returns the groups whose patterns the caller may ask about, by name, each with the names of its members.
 pub fn list(services: &CcrServices, context: &Context) -> Vec<(Arc<Group>, Vec<String>)> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let with_members = |group: &Arc<Group>| {
         let members = state.members_of(group).into_iter().map(|index| index.name.clone());
         (Arc::clone(group), members.filter(|name| is_shown(name)).collect())

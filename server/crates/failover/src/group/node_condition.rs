@@ -19,7 +19,7 @@ const ACTION: Action = Action("internal:replication/node_condition");
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 /// The timeout for reading the free space, which may hang with the disk.
 const SPACE_LIMIT: Duration = Duration::from_millis(250);
-/// How long a node stays full. Each failed flush frees its files, and so leaves space for a moment.
+/// How long a node stays full. Each failed flush frees its files, and so leaves space briefly.
 const FULL_MIN: Duration = Duration::from_secs(2);
 /// With less free space, no index can be created or flushed.
 const FREE_BYTES_MIN: u64 = 256 << 10;
@@ -57,6 +57,7 @@ pub(crate) async fn local(services: &CcrServices) -> NodeCondition {
     if condition.has_failed_disk {
         return condition;
     }
+
     condition.is_full = has_full_shard(services);
     let path = DATA_PATH.get(&services.settings);
     if let Some(Ok(space)) = clock::timeout(SPACE_LIMIT, blocking::run(move || Ok(fs::disk_space(Path::new(&path))?))).await {

@@ -1,7 +1,8 @@
-//! The task of a followed group on the cluster manager. Once a second it asks the leader for a moment and advances the common checkpoint.
-//! It records the consistent point if anything has changed or operations are held back. A task belongs to one epoch of its group.
+//! The task of a followed group on the cluster manager. Once a second it asks the leader for a consistent point and advances the common
+//! checkpoint. It records the point if anything has changed or operations are held back. A task belongs to one epoch of its group.
 //!
-//! A consistent point lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
+//! A consistent point lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the
+//! leader.
 
 use super::leader_calls::{self, LeaderPoint, Purpose};
 use super::progress::GroupProgress;
@@ -23,7 +24,7 @@ const ACTION: Action = Action("internal:replication/group");
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The delay before retrying after an invalid consistent point, as long as the leader responds.
 const RETRY_WAIT: Duration = Duration::from_millis(500);
-/// The timeout for a moment.
+/// The timeout for taking a consistent point.
 const POINT_LIMIT: Duration = Duration::from_secs(5);
 /// The timeout for a round, including its commit.
 const ROUND_LIMIT: Duration = Duration::from_secs(30);
@@ -35,9 +36,11 @@ const QUIET_FAILURES: Duration = Duration::from_secs(10);
 /// The observations of a group's task.
 #[derive(Debug, Default)]
 pub(super) struct Watched {
-    /// For each consistent point from the common checkpoint on: when the leader last reported it as current, and the age that the leader reported.
+    /// For each consistent point from the common checkpoint on: when the leader last reported it as current, and the age that the leader
+    /// reported.
     current: BTreeMap<u64, (Instant, Duration)>,
-    /// The time on the leader's clock at which it was last known to be at the newest consistent point, and the age of that knowledge when it was asked.
+    /// The time on the leader's clock at which it was last known to be at the newest consistent point, and the age of that knowledge when
+    /// it was asked.
     heard: Option<(i64, Instant, Duration)>,
     waiting_for: Vec<String>,
     /// The error of the last round, and its time in epoch milliseconds.
@@ -60,11 +63,11 @@ pub(super) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("groups", async move {
         let mut running = Reconciler::new(&services.tasks, "group-moments");
-        let look = |state: &ClusterState| {
+        let on_state = |state: &ClusterState| {
             reconcile(&services, state, &mut running);
             INTERVAL
         };
-        services.cluster.for_each_state(look).await;
+        services.cluster.for_each_state(on_state).await;
     });
 }
 
@@ -72,12 +75,14 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let is_manager = services.cluster.is_manager();
     let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
     services.memory::<GroupMemory>().watched.lock().retain(|name, _| followed(name).is_some());
+
     let (wanted, without_points): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
         .partition(|group| super::leader_takes_part(services, group));
     // The entry lets the status show what the group's rule could not start.
     for group in without_points {
         services.memory::<GroupMemory>().watched.lock().entry(group.name.clone()).or_default();
     }
+
     running.reconcile(wanted.into_iter().map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {
         let services = services.clone();
         async move {
@@ -91,16 +96,21 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
 }
 
 async fn run(services: CcrServices, name: String) {
-    let (mut is_announced, mut is_logged, mut succeeded) = (false, false, clock::now());
+    let mut is_announced = false;
+    let mut is_logged = false;
+    let mut succeeded = clock::now();
     let mut quiet = None;
     for number in 0u64.. {
-        let (began, state) = (clock::now(), services.cluster.state());
+        let began = clock::now();
+        let state = services.cluster.state();
         let context = Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT);
         let Ok(group) = state.followed_group(&name) else { return };
+
         // The request that created the group has already announced it, unless it was interrupted.
         if !is_announced && number % ANNOUNCE_ROUNDS == ANNOUNCE_ROUNDS - 1 {
             is_announced = leader_calls::tell(&services, &context, group, Purpose::Announce).await.is_ok();
         }
+
         let outcome = Box::pin(round_if_needed(&services, &context, &state, group, quiet)).await;
         quiet = outcome.as_ref().ok().copied().flatten();
         let failure = outcome.err();
@@ -112,6 +122,7 @@ async fn run(services: CcrServices, name: String) {
             }
             Some(_) => {}
         }
+
         let wait = if failure.is_some() && !is_logged { RETRY_WAIT } else { INTERVAL };
         watch(&services, &name, |watched| watched.failure = failure.map(|error| (error, clock::wall_millis())));
         clock::sleep((began + wait).saturating_duration_since(clock::now())).await;
@@ -142,21 +153,25 @@ async fn round_if_needed(
     Ok(round(services, context, state, group).await?.then_some(Quiet { version: state.version, activity }))
 }
 
-/// Takes one consistent point, and returns whether the round was quiet. The common checkpoint advances even if the consistent point fails.
+/// Takes one consistent point, and returns whether the round was quiet. The common checkpoint advances even if taking the point fails.
 async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<bool> {
-    let (asked, asked_millis) = (clock::now(), clock::wall_millis());
+    let asked = clock::now();
+    let asked_millis = clock::wall_millis();
     let response = leader_calls::take_moment(services, state, group, POINT_LIMIT).await;
     let mut note = NotePoint { group: group.name.clone(), epoch: group.epoch, after: group.points.last_id, ..NotePoint::default() };
     if let Ok(point) = &response {
         note.point = difference(state, group, point);
         note.deleted = departed(state, group, point);
     }
+
     let new = note.point.as_mut().map(|new| {
         new.elapsed_millis = delay::contact_millis_since(services, group);
         let heard = services.memory::<GroupMemory>().watched.lock().get(&group.name).and_then(|watched| watched.heard);
         new.gap_from_millis = delay::gap_before(group, new, heard.map(|(until_millis, ..)| until_millis));
         new.after(group.points.newest(), note.after + 1)
     });
+
+    // Advance the common checkpoint even without a new point: operations of earlier points may have arrived meanwhile.
     let above = group.points.kept.iter().map(|point| &**point).filter(|point| Some(point.id) > group.points.common);
     let open: Vec<&ConsistentPoint> = above.chain(&new).collect();
     let confirmed = if open.is_empty() { common::Confirmed::new() } else { common::confirmed(services, context, state, group).await };
@@ -164,11 +179,14 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
         |leader: &IndexUuid| !confirmed.contains_key(leader) && (group.has_promoted(leader) || state.lifecycle.was_deleted(leader));
     let reached = common::reached(&open, &confirmed, &is_exempt);
     note.common = reached.common;
+
+    // A quiet group commits nothing.
     let newest = note.after + u64::from(new.is_some());
     let is_quiet = open.is_empty() && note.deleted.is_empty();
     if new.is_some() || note.common.is_some() || !note.deleted.is_empty() {
         submit(services, context, GroupCommand::NotePoint(note)).await?;
     }
+
     let now = services.cluster.state();
     let points = &now.group(&group.name)?.points;
     watch(services, &group.name, |watched| {
@@ -180,8 +198,8 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     response.map(|_| is_quiet)
 }
 
-/// Returns the last time at which a consistent point is known to have been current. One that is handed on in a chain keeps its timestamp while the
-/// leader is idle, so its age tells. Pure.
+/// Returns the last time at which a consistent point is known to have been current. One that is handed on in a chain keeps its timestamp
+/// while the leader is idle, so its age tells. Pure.
 fn current_until(point: &LeaderPoint, asked_millis: i64) -> i64 {
     let by_age = asked_millis.saturating_sub(i64::try_from(point.age.as_millis()).unwrap_or(i64::MAX));
     if point.age.is_zero() { point.at_millis } else { point.at_millis.max(by_age) }
@@ -200,20 +218,22 @@ fn difference(state: &ClusterState, group: &Group, point: &LeaderPoint) -> Optio
         metadata: point.metadata.clone(),
         gap_from_millis: None,
     };
+
     // Consistent points drive the clock of a delay, so they are recorded for as long as operations are held back.
     let is_clock = group.may_hold_back() && (group.points.holds_back() || awaits_first_release(state, group));
     let ends_gap = group.points.newest().is_none_or(|newest| newest.gap_from_millis.is_some());
     (ends_gap || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
 }
 
-/// Whether the journal of a member has begun after the released consistent point. That consistent point has then released none of its operations. Pure.
+/// Whether the journal of a member has begun after the released consistent point. That point has then released none of its operations.
+/// Pure.
 fn awaits_first_release(state: &ClusterState, group: &Group) -> bool {
     let mut journals = state.followers_of(group).into_iter().filter_map(|(_, entry)| state.delays.journals.get(&entry.follower_uuid));
     journals.any(|journal| group.points.released.is_some_and(|released| released < journal.first_point))
 }
 
-/// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained consistent point lists them.
-/// Pure.
+/// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained consistent point lists
+/// them. Pure.
 fn departed(state: &ClusterState, group: &Group, point: &LeaderPoint) -> Vec<IndexUuid> {
     // Such a member leaves with the change of metadata that deletes it. Until then a promotion must open it.
     if !group.may_hold_back() {
@@ -240,13 +260,16 @@ pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupPro
     for (name, watched) in services.memory::<GroupMemory>().watched.lock().iter() {
         let Some(group) = state.groups.get(name) else { continue };
         let current = group.points.common.and_then(|id| watched.current.get(&id));
-        let attempts = services.rules.of(&group.rule.key()).attempts.into_iter().filter(|_| !group.takes_metadata());
+        let mut attempts = services.rules.of(&group.rule.key()).attempts;
+        if group.takes_metadata() {
+            attempts.clear();
+        }
         let progress = GroupProgress {
             age: current.map(|(asked, age)| age.saturating_add(clock::now().saturating_duration_since(*asked))),
             heard: watched.heard.map(|(until, asked, age)| (until, age.saturating_add(clock::now().saturating_duration_since(asked)))),
             waiting_for: watched.waiting_for.clone(),
             failure: watched.failure.clone().or_else(|| watched.metadata_failure.clone()),
-            not_followed: attempts.filter_map(|(_, attempt)| Some((attempt.follower_index, attempt.failure?))).collect(),
+            not_followed: attempts.into_iter().filter_map(|(_, attempt)| Some((attempt.follower_index, attempt.failure?))).collect(),
         };
         all.insert(name.clone(), progress);
     }

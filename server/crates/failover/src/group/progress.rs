@@ -14,10 +14,10 @@ use tandem_state::groups::Group;
 
 /// The timeout for asking the cluster manager. Without its response, ages are computed from the timestamps of the consistent points.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// How long a request for a recent time waits for the next consistent point, and for the operations of its own.
+/// How long a request for a recent time waits for the next consistent point, and for the operations of that point.
 const POINT_WAIT: Duration = Duration::from_secs(5);
 /// How often it asks the cluster manager meanwhile.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The progress of a followed group, as the cluster manager has observed it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -27,11 +27,12 @@ pub struct GroupProgress {
     pub age: Option<Duration>,
     /// The leader indices that hold the common checkpoint back.
     pub waiting_for: Vec<String>,
-    /// Why the last moment was not taken, and when, in epoch milliseconds.
+    /// Why the last consistent point was not taken, and when, in epoch milliseconds.
     pub failure: Option<(Error, i64)>,
     /// The follower indices that could not be started, each with the error.
     pub not_followed: BTreeMap<String, Error>,
-    /// The last time at which the leader was known to be at the newest consistent point, in epoch milliseconds of its clock, and how long ago that is.
+    /// The last time at which the leader was known to be at the newest consistent point, in epoch milliseconds of its clock, and how long
+    /// ago that is.
     pub heard: Option<(i64, Duration)>,
 }
 
@@ -48,7 +49,11 @@ pub(super) async fn age_millis(services: &CcrServices, name: &str, at_millis: i6
     let seen = progress(services).await.remove(name).and_then(|progress| progress.age);
     let state = services.cluster.state();
     let is_common = state.groups.get(name).and_then(|group| group.points.common()).is_some_and(|common| common.at_millis == at_millis);
-    u64::try_from(seen.filter(|_| is_common).unwrap_or_else(|| clock::wall_since(at_millis)).as_millis()).unwrap_or(u64::MAX)
+    let age = match seen {
+        Some(age) if is_common => age,
+        _ => clock::wall_since(at_millis),
+    };
+    u64::try_from(age.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Returns the age of a group's common checkpoint, if it has one.
@@ -60,7 +65,11 @@ pub(crate) fn age(group: &Group, progress: Option<&GroupProgress>) -> Option<Dur
 /// Asks the cluster manager for the progress of the followed groups.
 pub(crate) async fn progress(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let follows_any = services.cluster.state().groups.values().any(|group| group.is_followed());
-    let Some(manager) = services.cluster.manager().filter(|_| follows_any) else { return BTreeMap::new() };
+    let Some(manager) = services.cluster.manager() else { return BTreeMap::new() };
+    if !follows_any {
+        return BTreeMap::new();
+    }
+
     ask(services, &take::context(), &manager.id, GetProgress, ASK_LIMIT).await.unwrap_or_default()
 }
 
@@ -80,6 +89,6 @@ pub(super) async fn contact_for(services: &CcrServices, context: &Context, name:
             // The cluster manager may have stored a consistent point that this node has not applied yet.
             return services.cluster.read_index(context).await.map(|_| contact);
         }
-        clock::sleep(LOOK_INTERVAL).await;
+        clock::sleep(POLL_INTERVAL).await;
     }
 }

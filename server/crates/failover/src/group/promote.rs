@@ -41,7 +41,7 @@ pub struct GroupPromotion {
     pub target: Option<Target>,
     /// Whether to promote a group with automatic failover without asking its voters.
     pub accept_two_leaders: bool,
-    /// Whether a claim on the lead that exists already is its own, as when an operation goes on under a new cluster manager.
+    /// Whether an existing claim on the leadership belongs to this promotion, as when an operation continues under a new cluster manager.
     pub takes_up_claim: bool,
     /// Whether each member is pushed to its leader index from then on.
     pub pushes_back: bool,
@@ -117,17 +117,20 @@ pub(crate) async fn prepare(
 #[tandem_common::boxed]
 pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, last_renewal: Option<Instant>) -> Result<()> {
     let state = services.cluster.state();
-    // Without `max_loss`, only an heir is elected.
+    // Without `max_loss`, only an in-sync standby is elected.
     let may_lack_writes = state
         .candidacy(name)
         .is_some_and(|candidacy| candidacy.record().phase == Phase::Taken && !candidacy.record().terms.max_loss.is_zero());
+
     if may_lack_writes {
         late_writes::note(services, Group::rule_name(name), late_writes::within_max_loss(state.followed_group(name)?)).await;
     }
-    // A leader that hands over for a fault answers to the end, but stops renewing its lease.
+    // A leader that gives up the leadership because of a fault keeps answering, but stops renewing its lease.
     let outage = Outage { began: last_heard(services, name).await.into_iter().chain(last_renewal).min(), is_lossless: !may_lack_writes };
+
     let (planned, after) = commit(services, context, name, &GroupPromotion::default(), outage).await?;
-    let (services, context) = (services.clone(), context.within(OPEN_LIMIT));
+    let services = services.clone();
+    let context = context.within(OPEN_LIMIT);
     // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
         // A leader that stays silent loses these leases with its resync. Releasing them later could hit the leases of a failback.
@@ -162,6 +165,7 @@ pub(crate) async fn drain_and_open(
     if request.target.is_none() && request.indices.is_empty() {
         unfollowed.extend(unknown_while_paused(services, name).await);
     }
+
     let is_silent = !seen.iter().any(|seen| seen.leader_answered);
     let is_vouched_for = if_silent.is_none();
     if is_silent
@@ -170,6 +174,7 @@ pub(crate) async fn drain_and_open(
     {
         late_writes::note(services, Group::rule_name(name), warning).await;
     }
+
     let context = &context.within(OPEN_LIMIT);
     let (planned, after) = if request.dry_run {
         (plan(services, context, name, request).await?, None)
@@ -183,6 +188,7 @@ pub(crate) async fn drain_and_open(
             index.leader_answered && state.indices.get(&index.index).is_some_and(|metadata| metadata.shards.len() == caught_up)
         };
         let is_drained = is_stopped && !is_silent && unfollowed.is_empty() && seen.iter().all(has_all);
+
         let began = if request.takes_up_claim {
             request.writes_stopped_at
         } else if is_silent {
@@ -193,12 +199,15 @@ pub(crate) async fn drain_and_open(
         let outage = Outage { began, is_lossless: request.target.is_none() && (is_vouched_for || is_drained) };
         commit(services, context, name, request, outage).await.map(|(planned, after)| (planned, Some(after)))?
     };
+
     let reports = planned.opened.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
     let indices = join_in_batches(AT_ONCE, reports).await;
+
     if request.pushes_back && !request.dry_run {
         let sink = sink_of(services, &planned.before, name)?;
         join_in_batches(AT_ONCE, planned.opened.iter().map(|index| sink.begin(services, context, &index.name))).await;
     }
+
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
         let is_new = |name: &&String| !planned.before.replications.contains_key(*name);
@@ -224,6 +233,7 @@ async fn commit(
         if request.pushes_back {
             prepare_pushes(services, context, &planned, request).await?;
         }
+
         let paused_millis = outage.began.and_then(|began| u64::try_from(clock::now().saturating_duration_since(began).as_millis()).ok());
         let mut command =
             PromoteGroup { cost: Some(PromotionCost { paused_millis, is_lossless: outage.is_lossless }), ..planned.command.clone() };
@@ -234,6 +244,7 @@ async fn commit(
                 command.epoch += 1;
             }
         });
+
         match submit(services, context, GroupCommand::Promote(command)).await {
             Err(Error::IllegalState { .. }) if attempts < ATTEMPTS => attempts += 1,
             outcome => {
@@ -255,7 +266,8 @@ fn sink_of(services: &CcrServices, state: &ClusterState, name: &str) -> Result<&
 
 /// Puts the push of every member that is about to be opened, or of none.
 async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Planned, request: &GroupPromotion) -> Result<()> {
-    let (sink, mut prepared) = (sink_of(services, &planned.before, &planned.command.group)?, Vec::new());
+    let sink = sink_of(services, &planned.before, &planned.command.group)?;
+    let mut prepared = Vec::new();
     for some in planned.opened.chunks(AT_ONCE) {
         let each = some.iter().map(|index| sink.prepare(services, context, &planned.before, &index.name, request.keeps_versions));
         let outcomes = tandem_common::join_all(each).await;
@@ -275,6 +287,7 @@ async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Pla
 async fn plan(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Planned> {
     let before = services.cluster.state();
     let group = before.followed_group(name)?;
+
     let cut = match (&request.target, request.indices.is_empty()) {
         (None, true) => None,
         (target, _) => {
@@ -284,14 +297,17 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
             Some(delay::plan(services, context, name, (target, contact), &request.indices, limit).await?)
         }
     };
+
     let (opened, deleted) = members_to_open(&before, group, cut.as_ref().map(|cut| cut.indices.as_slice()));
     let deleted = deleted.into_iter().map(|uuid| (uuid, Some(RetiredReason::Deleted))).collect();
     opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
+
     let copies = copy_stats(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
     let with_term = |index: &Arc<IndexMetadata>| {
         let op_terms = copies.values().filter(|copy| copy.uuid == index.uuid).filter_map(|copy| copy.last_op_term);
         OpenedIndex { uuid: index.uuid.clone(), highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)) }
     };
+
     let command = PromoteGroup {
         group: name.to_owned(),
         epoch: group.epoch,

@@ -13,7 +13,8 @@ use tandem_state::command::groups::{GroupCommand, PutGroup};
 use tandem_state::groups::{Group, Peer, Side};
 use tandem_state::{FollowRule, UseRoles};
 
-/// After an automatic failover, makes a group that this cluster used to lead follow the cluster behind `leader_alias`. Does nothing if the group is already following.
+/// After an automatic failover, makes a group that this cluster used to lead follow the cluster behind `leader_alias`. Does nothing if the
+/// group is already following.
 ///
 /// # Errors
 /// The new leader is unreachable or not promoted yet, or a shard cannot be compared now. Then nothing is changed.
@@ -30,6 +31,7 @@ pub(crate) async fn follow_again(
     if before.is_followed() {
         return Ok(());
     }
+
     let mut group = turned_around(before, leader_alias, roles);
     let leader = tell(services, context, &group, Purpose::Check).await?;
     if leader.follows_caller {
@@ -37,6 +39,7 @@ pub(crate) async fn follow_again(
             reason: format!("cluster [{}] has not promoted replication group [{name}] yet", leader.cluster_name),
         });
     }
+
     // The definition is that of the last follower. The first leader of a group has never been told what the follower keeps.
     if let Ok(last) = serde_json::from_slice::<FollowRule>(&leader.kept) {
         let rule = Arc::make_mut(&mut group.rule);
@@ -48,8 +51,10 @@ pub(crate) async fn follow_again(
         };
         rule.user = rule.user.take().or_else(|| rule.roles.as_ref().map(as_role)).filter(|_| !rule.kept.policies.is_empty());
     }
+
     group.promotions = group.promotions.max(leader.promotions);
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
+
     let plan = metadata::first_plan(services, context, &state, &group).await?;
     metadata::prepare(services, &state, &group, &plan).await?;
     let put =

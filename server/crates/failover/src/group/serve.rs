@@ -39,6 +39,7 @@ pub async fn answer_take_point(
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
     let group = read_group(context, &request.group)?;
+
     let own = state.groups.get(&group.name);
     let mut response = wire::TakeMomentResponse {
         cluster_uuid: state.cluster_uuid.clone(),
@@ -56,6 +57,7 @@ pub async fn answer_take_point(
         response.kept =
             to_bytes(&FollowRule { templates: own.rule.templates.clone(), kept: own.rule.kept.clone(), ..FollowRule::default() })?;
     }
+
     match Purpose::try_from(request.purpose).map_err(|_| Error::illegal_argument("the purpose of the call is unknown"))? {
         Purpose::Moment => Asked::new(&group, &follower, &request).point(services, &state, &mut response).await?,
         Purpose::Activity => {
@@ -85,15 +87,15 @@ pub async fn answer_take_point(
                 publish(services, &adopting, GroupCommand::Adopt(AdoptGroup { group })).await?;
             }
         }
-        // The leader asks whether it could follow after a takeover.
+        // The leader asks whether it could follow after a failover.
         Purpose::Check if group.options.failover.is_some() => follower.require(VALIDATE, &group.rule.pattern)?,
         Purpose::Check | Purpose::Announce | Purpose::Withdraw => {}
     }
     Ok(response)
 }
 
-/// Whether a consistent point can become outdated although nothing happens here: it is relayed from upstream, or the caller is a third cluster and
-/// the other contender may hold the lead.
+/// Whether a consistent point can become outdated although nothing happens here: it is relayed from upstream, or the caller is a third
+/// cluster and the other candidate may hold the leader lease.
 fn ages_while_idle(cluster: &ClusterService, state: &ClusterState, group: &Group) -> bool {
     let mut candidacies = state.leads.groups.keys().filter_map(|name| state.candidacy(name));
     state.replications.keys().any(|name| group.covers_name(name))
@@ -144,7 +146,7 @@ pub(super) fn visible_indices<'s>(
     Ok(found)
 }
 
-/// A request for a moment.
+/// A request for a consistent point.
 struct Asked<'a> {
     group: &'a Group,
     follower: &'a Follower<'a>,
@@ -180,6 +182,7 @@ impl<'a> Asked<'a> {
             }
             taken.state
         };
+
         let is_deleted = |uuid: &&&str| current.live_index(&IndexUuid((**uuid).to_owned())).is_none();
         response.deleted = self.known.keys().filter(is_deleted).map(|uuid| (*uuid).to_owned()).collect();
         Ok(())
@@ -189,20 +192,22 @@ impl<'a> Asked<'a> {
         visible_indices(state, self.group, self.follower, &|index| self.known.contains_key(index.uuid.as_str()))
     }
 
-    /// Refuses a consistent point to a third cluster while this one does not hold the lead: the other contender may be acknowledging writes that the
-    /// consistent point lacks. That contender itself needs consistent points while the lead is handed over.
+    /// Refuses a consistent point to a third cluster while this one does not hold the leader lease: the other candidate may be
+    /// acknowledging writes that the point lacks. That candidate itself needs consistent points during a switchover.
     fn require_lead(&self, services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<()> {
         let is_third = |name: &&str| state.lead_over(name).is_some_and(|candidacy| candidacy.other() != self.group.peer.uuid);
         indices.iter().map(|index| index.name.as_str()).filter(is_third).try_for_each(|name| services.cluster.check_still_holds_lead(name))
     }
 
-    /// Responds with the newest consistent point of `upstream` that this cluster has applied. Its sequence numbers are also valid in this cluster.
+    /// Responds with the newest consistent point of `upstream` that this cluster has applied. Its sequence numbers are also valid in this
+    /// cluster.
     fn relay_upstream_point(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
         let upstream = state.followed_group(&upstream.name)?;
         let point = if upstream.may_hold_back() { upstream.points.released() } else { upstream.points.common() };
         let none =
             || Error::ShardNotReady { reason: format!("replication group [{}] of the leader has no consistent point yet", upstream.name) };
         let point = point.ok_or_else(none)?;
+
         response.at_millis = point.at_millis;
         for index in self.indices(state)? {
             match state.replications.get(&index.name).and_then(|entry| point.indices.get(&entry.leader_uuid)) {
@@ -258,6 +263,7 @@ fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Res
             None => sources.push((&index.name, group)),
         }
     }
+
     let Some((first, source)) = sources.first() else { return Ok(None) };
     match sources.iter().find(|(_, other)| other.map(|group| &group.name) != source.map(|group| &group.name)) {
         Some((other, _)) => {

@@ -1,8 +1,8 @@
 //! Takes a consistent point in the cluster that leads its indices.
 //!
-//! Every primary holds (freezes) its global checkpoint. When all have responded, the cluster state is read linearizably. The consistent point is
-//! valid if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then
-//! there was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
+//! Every primary holds (freezes) its global checkpoint. When all have responded, the cluster state is read linearizably. The point is valid
+//! if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then there
+//! was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
 
 use super::requests::{GetCheckpoints, ReleaseHold};
 use crate::group::GroupMemory;
@@ -63,9 +63,12 @@ pub(super) fn context() -> Context {
 /// # Errors
 /// A primary is not active, or it all took too long.
 pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Taken> {
-    let (by_node, context) = (primaries(state, indices)?, context());
+    let by_node = primaries(state, indices)?;
+    let context = context();
     planted!(MomentWithoutHold, return take_one_by_one(services, &context, &by_node).await);
-    let (id, began) = (rng::next_u64(), clock::now());
+
+    let id = rng::next_u64();
+    let began = clock::now();
     let taken = async {
         let held = ask_all(services, &context, &by_node, Some(id)).await?;
         // The quorum read comes after the checkpoints are held, so that a deposed cluster manager cannot confirm its stale state.
@@ -73,17 +76,23 @@ pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: 
     }
     .await;
     let took = clock::now().saturating_duration_since(began);
+
+    // Release the holds even if taking the point has failed, because they delay acknowledgements.
     for node in by_node.keys() {
-        let (services, context, node) = (services.clone(), context.clone(), node.clone());
+        let services = services.clone();
+        let context = context.clone();
+        let node = node.clone();
         // If this request is lost, the holds expire.
         services.tasks.clone().spawn("moment-release", async move {
             drop(ask(&services, &context, &node, ReleaseHold(id), ASK_LIMIT).await);
         });
     }
+
     let taken = taken?;
     // A checkpoint never decreases, so one that is still the same has not moved, even if its hold has expired.
     if took > WINDOW && ask_all(services, &context, &by_node, None).await? != taken.held {
-        let (took, window) = (took.as_millis(), WINDOW.as_millis());
+        let took = took.as_millis();
+        let window = WINDOW.as_millis();
         return Err(Error::Timeout {
             reason: format!("the primaries and the quorum took [{took}ms] for a moment of at most [{window}ms]"),
         });
@@ -101,7 +110,8 @@ pub(crate) async fn checkpoints(
     state: &ClusterState,
     indices: &[&Arc<IndexMetadata>],
 ) -> Result<Vec<(ShardKey, SeqNo)>> {
-    let (by_node, context) = (primaries(state, indices)?, context());
+    let by_node = primaries(state, indices)?;
+    let context = context();
     let read = ask_all(services, &context, &by_node, None).await?;
     Ok(read.into_iter().map(|(shard, (checkpoint, _))| (shard, checkpoint)).collect())
 }
@@ -160,16 +170,18 @@ impl Taken {
     }
 }
 
-/// Returns the global checkpoints of primaries on this node. Given the id of a consistent point, holds them until they are released or [`HOLD_MAX`]
-/// expires.
+/// Returns the global checkpoints of primaries on this node. Given the id of a consistent point, holds them until they are released or
+/// [`HOLD_MAX`] expires.
 pub(super) fn checkpoints_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
     if services.memory::<GroupMemory>().holds.0.lock().len() >= HOLDS_MAX {
         return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] consistent points are being taken at once") });
     }
+
     let hold = |shard: &ShardKey| services.indices.active_primary(shard)?.0.hold_checkpoint();
     let holds: Vec<CheckpointHold> = shards.iter().map(hold).collect::<Result<_>>()?;
     let seq_nos = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
     let Some(id) = id else { return Ok(seq_nos) };
+
     services.memory::<GroupMemory>().holds.0.lock().insert(id, holds);
     let owned = services.clone();
     services.tasks.spawn("moment-hold", async move {

@@ -32,7 +32,7 @@ pub async fn pause(services: &CcrServices, context: &Context, name: &str, reason
 }
 
 /// Resumes a group, and the members that have paused themselves. `force` is as for a single index, and also accepts a leader
-/// that was put back to an older state. Returns the members that stay paused because their leader index is deleted or closed, or
+/// that was restored from a backup. Returns the members that stay paused because their leader index is deleted or closed, or
 /// because they wait out its restore in a running group.
 ///
 /// # Errors
@@ -43,17 +43,22 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     let group = state.followed_group(name)?;
     require_whole(services, context, &state, group, context.action.0)?;
     resolve::refuse_read_only(&state)?;
+
     let mut paused = state.followers_of(group);
     paused.retain(|(_, entry)| entry.is_paused());
     if paused.is_empty() && !group.is_paused() {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is already running") });
     }
-    let (alias, used) = (&group.rule.leader_alias, group.rule.roles.as_ref());
+
+    let alias = &group.rule.leader_alias;
+    let used = group.rule.roles.as_ref();
     let (there, is_rewound) = match listing::current(services, alias, used, state.position_of_rule(&group.rule)).await {
         Err(error) if force && lineage::is_mismatch(&error) => (listing::current(services, alias, used, None).await?, true),
         there => (there?, false),
     };
-    let (mut going_on, mut staying) = (Vec::new(), Vec::new());
+
+    let mut resuming = Vec::new();
+    let mut staying = Vec::new();
     for (member, entry) in paused {
         let is_there =
             there.indices.iter().any(|index| (index.is_open || entry.taken.is_some()) && index.uuid == entry.leader_uuid.as_str());
@@ -63,12 +68,13 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
         // The time of a group's pause must not count, so after one the member runs, pauses itself again, and begins its delay anew.
         let waits_out_restore = is_delayed && has_seen_restore(entry) && !force && !group.is_paused();
-        let list = if (is_there || is_replaced) && !waits_out_restore { &mut going_on } else { &mut staying };
+        let list = if (is_there || is_replaced) && !waits_out_restore { &mut resuming } else { &mut staying };
         list.push(member.clone());
     }
+
     let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new(), rewound: None };
     let mut anew = Vec::new();
-    for some in going_on.chunks(AT_ONCE) {
+    for some in resuming.chunks(AT_ONCE) {
         let planned =
             futures::future::try_join_all(some.iter().map(|member| plan_resume(services, context, &state, member, force))).await?;
         for (member, resume) in some.iter().zip(planned) {
@@ -78,6 +84,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
             }
         }
     }
+
     if is_rewound {
         log::warn!(group = name, "a replication group takes the older state of its leader, on request");
         let retired = |member: &String, reason| Some((state.replications.get(member)?.follower_uuid.clone(), Some(reason)));
@@ -85,13 +92,16 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         removed.extend(anew.drain(..).filter_map(|member| retired(member, RetiredReason::OtherHistory)));
         command.rewound = Some(super::removals(services, context, removed).await);
     }
+
     for member in &anew {
         command.replaced.push(api::rebootstrap_command(services, context, api::entry_of(&state, member)?, member).await?);
     }
+
     // Discard existing copies only once it is certain that all members can resume.
     for member in &anew {
         crate::group::synchronous::give_up_copy(services, context, member).await?;
     }
+
     let after = submit(services, context, GroupCommand::Resume(command)).await?;
     for member in anew {
         api::release_replaced(services, (&state, &after), member).await;

@@ -1,5 +1,5 @@
-//! The clock of a delayed follower. It counts only the time during which the leader was reachable, measured between consecutive consistent points on
-//! the cluster manager's monotonic clock.
+//! The clock of a delayed follower. It counts only the time during which the leader was reachable, measured between consecutive consistent
+//! points on the cluster manager's monotonic clock.
 //!
 //! So a wall clock jump releases no operations, and an outage of the leader or of the network does not use up the delay.
 
@@ -17,12 +17,12 @@ const STEP_MAX: Duration = Duration::from_secs(2);
 /// What this node keeps in memory about delayed followers.
 #[derive(Default)]
 pub struct DelayMemory {
-    /// The id of the last moment that this node took for each group, and when.
+    /// The id of the last consistent point that this node took for each group, and when.
     taken: Mutex<BTreeMap<String, (u64, Instant)>>,
 }
 
 impl DelayMemory {
-    /// Records that the consistent point after `last_id` is taken at `now`, and returns the time since `last_id`. Returns zero if another node took
+    /// Records that the point after `last_id` is taken at `now`, and returns the time since `last_id`. Returns zero if another node took
     /// `last_id`, because that node may have counted the same interval.
     fn step(&self, group: &str, last_id: u64, now: Instant) -> Duration {
         match self.taken.lock().insert(group.to_owned(), (last_id + 1, now)) {
@@ -32,7 +32,8 @@ impl DelayMemory {
     }
 }
 
-/// Returns the milliseconds that the next consistent point of `group` adds to its clock. Call it once for each consistent point, after the leader has answered.
+/// Returns the milliseconds that the next consistent point of `group` adds to its clock. Call it once for each point, after the leader has
+/// answered.
 pub fn contact_millis_since(services: &CcrServices, group: &Group) -> u64 {
     planted!(DelayByWallClock, {
         return group.points.newest().map_or(0, |newest| u64::try_from(clock::wall_millis() - newest.at_millis).unwrap_or(0));

@@ -1,7 +1,7 @@
 //! The times for which the consistent points of a delayed group stand.
 //!
-//! A consistent point stands for the time until the next one only if the leader was heard meanwhile. Otherwise it may lack any number of acknowledged
-//! writes, and a promotion to such a time is refused.
+//! A consistent point stands for the time until the next one only if the leader was heard meanwhile. Otherwise it may lack any number of
+//! acknowledged writes, and a promotion to such a time is refused.
 
 use std::sync::Arc;
 use tandem_common::units::iso_time;
@@ -14,8 +14,8 @@ const GRACE_MILLIS: i64 = 2_000;
 /// A shorter silence is not recorded as a gap. In a chain, consistent points are two seconds apart now and then.
 const SILENCE_MILLIS: i64 = 3_000;
 
-/// Returns the time from which on the newest consistent point of `group` may not have been the leader's state, if `new` follows a silence in which
-/// the leader changed. `heard_millis` is when the leader was last known to be at the newest consistent point. Pure.
+/// Returns the time from which the newest consistent point of `group` may be outdated, if the leader changed while it was out of contact
+/// before `new`. `heard_millis` is when the leader was last known to be at the newest point. Pure.
 pub(crate) fn gap_before(group: &Group, new: &NewPoint, heard_millis: Option<i64>) -> Option<i64> {
     let before = group.points.newest().filter(|_| group.may_hold_back() && !(new.changed.is_empty() && new.gone.is_empty()))?;
     let heard = before.at_millis.max(heard_millis.unwrap_or(i64::MIN));
@@ -29,7 +29,7 @@ pub struct Contact {
     pub(crate) wanted_millis: i64,
     /// When the leader was last known to be at the newest consistent point.
     pub(crate) heard_millis: Option<i64>,
-    /// Why the last moment was not taken.
+    /// Why the last consistent point was not taken.
     pub(crate) failure: Option<Error>,
 }
 
@@ -53,7 +53,7 @@ impl Contact {
         group.is_delayed() && !(group.is_paused() || is_unreachable || (is_heard && has_arrived))
     }
 
-    /// Checks that `moment`, the last one up to `at_millis`, stands for that time. Returns a warning if the leader has not been heard since
+    /// Checks that `point`, the last one up to `at_millis`, stands for that time. Returns a warning if the leader has not been heard since
     /// just before it. Pure.
     ///
     /// # Errors
@@ -74,6 +74,7 @@ impl Contact {
                 format!("it last heard its leader at [{}]{failure}", iso_time(heard))
             }
         };
+
         let next = next.map(|next| format!(", and the next one {}", label(next))).unwrap_or_default();
         Err(Error::illegal_argument(format!(
             "replication group [{}] may lack writes from before [{}]: {cause}. Its newest consistent point up to that time is {}{next}; \

@@ -14,7 +14,7 @@ use tandem_state::{ClusterState, ReplicationEntry};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/group/release");
 /// How often to check whether this node is the cluster manager, and the pause after a failure.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The timeout for a command.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
 
@@ -26,9 +26,9 @@ pub fn start(services: &CcrServices) {
         loop {
             let state = states.borrow_and_update().clone();
             if owned.cluster.is_manager() && !Box::pin(reconcile(&owned, &state)).await {
-                clock::sleep(LOOK_INTERVAL).await;
+                clock::sleep(POLL_INTERVAL).await;
             }
-            if clock::timeout(LOOK_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
+            if clock::timeout(POLL_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
                 return;
             }
         }
@@ -40,11 +40,13 @@ async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let groups = state.groups.values().filter(|group| group.is_followed());
     let mut outcomes = tandem_common::join_all(groups.map(|group| reconcile_group(services, &context, state, group))).await;
+
     let mut commands = single_commands(state);
     commands.extend(level_commands(services, &context, state).await);
     for command in commands {
         outcomes.push(services.cluster.submit(&context, Command::Delay(Box::new(command))).await.map(drop));
     }
+
     for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
         log::warn!(%error, "retrying the release of a delayed follower");
     }
@@ -74,9 +76,11 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
             waiting.push((index, journal.first_point));
         }
     }
+
     if waiting.is_empty() {
         return Vec::new();
     }
+
     let uuids = waiting.iter().map(|(index, _)| index.uuid.clone()).collect();
     let primaries = primaries(services, context, state, uuids).await;
     let mut commands = Vec::new();
@@ -104,8 +108,8 @@ async fn reconcile_group(services: &CcrServices, context: &Context, state: &Clus
     Ok(())
 }
 
-/// Releases a consistent point, or all held operations. A follower is deleted only if the leader confirms now that its index is gone, because a
-/// consistent point also omits an index that has become hidden.
+/// Releases a consistent point, or all held operations. A follower is deleted only if the leader confirms now that its index is gone,
+/// because a consistent point also omits an index that has become hidden.
 async fn release(
     services: &CcrServices,
     context: &Context,
@@ -127,6 +131,7 @@ async fn release(
             }
         }
     }
+
     let uuids: Vec<_> = deleted.iter().map(|(_, uuid)| uuid.clone()).collect();
     let command = ReleasePoint {
         group: group.name.clone(),
@@ -142,7 +147,7 @@ async fn release(
     Ok(())
 }
 
-/// Returns the members of a group whose leader index is in an earlier consistent point, but not in `moment` or any later one. Pure.
+/// Returns the members of a group whose leader index is in an earlier consistent point, but not in `point` or any later one. Pure.
 pub(super) fn missing_at<'a>(
     state: &'a ClusterState,
     group: &Group,

@@ -19,19 +19,20 @@ use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// How often primaries that did not answer are asked again.
 const PRIMARY_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How long a request waits for a moment that shows a deletion. The leader may have acknowledged the deletion only just now.
+/// How long a request waits for a consistent point that shows a deletion. The leader may have acknowledged the deletion only just now.
 const DELETION_WAIT: Duration = Duration::from_secs(3);
-/// If the consistent point for a deletion, or for a time of a lost leader, cannot be opened, one that is at most this much older is taken instead.
+/// If the consistent point for a deletion, or for a time of a lost leader, cannot be opened, one that is at most this much older is taken
+/// instead.
 const FALLBACK_MILLIS: u64 = 10_000;
 
 /// The state in which a promotion opens its indices.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// The last moment up to this time, in epoch milliseconds of the leader's wall clock.
+    /// The last consistent point up to this time, in epoch milliseconds of the leader's wall clock.
     At(i64),
     /// The consistent point with this id.
     ConsistentPoint(u64),
-    /// The last moment before this index was deleted on the leader.
+    /// The last consistent point before this index was deleted on the leader.
     BeforeDeletionOf(String),
     /// The last operation to keep, by shard, of a single index. Other shards keep all that they have received.
     SeqNo(BTreeMap<u32, i64>),
@@ -81,9 +82,8 @@ pub struct ShardCut {
 /// Plans the promotion of a group, or of the members that `indices` names. Changes nothing.
 ///
 /// # Errors
-/// 400 if the group has no delay, or the target is released already, has not arrived or is a time at which the leader was not
-/// heard; 404 for an unknown group, index, consistent point or
-/// deletion; 503 if a primary is still not active after `primary_wait`.
+/// 400 if the group has no delay, or the target is released already, has not arrived or is a time at which the leader was not heard; 404
+/// for an unknown group, index, consistent point or deletion; 503 if a primary is still not active after `primary_wait`.
 #[tandem_common::boxed]
 pub async fn plan(
     services: &CcrServices,
@@ -93,6 +93,7 @@ pub async fn plan(
     indices: &[String],
     primary_wait: Duration,
 ) -> Result<Plan> {
+    // The leader may have acknowledged the deletion only just now, so wait for a consistent point that shows it.
     if let Target::BeforeDeletionOf(index) = target {
         let waiting = context.within(DELETION_WAIT);
         let is_open = |state: &ClusterState| {
@@ -101,6 +102,7 @@ pub async fn plan(
         };
         services.cluster.wait_for(&waiting, |state| (!is_open(state)).then_some(())).await;
     }
+
     let attempt = || async {
         let state = services.cluster.state();
         let group = state.followed_group(group)?;
@@ -116,7 +118,7 @@ pub async fn plan(
 struct Deletion<'a> {
     /// Whether the index had the name only between an earlier deletion and its undoing.
     is_superseded: bool,
-    /// The position of the last moment before the deletion.
+    /// The position of the last consistent point before the deletion.
     position: usize,
     /// The leader index.
     deleted: &'a IndexUuid,
@@ -144,7 +146,7 @@ struct Member<'a> {
 }
 
 impl<'a> Member<'a> {
-    /// Whether it is the new index of an alter that had switched at `moment`, or else has switched by now. It keeps its staged name here
+    /// Whether it is the new index of an alter that had switched at `point`, or else has switched by now. It keeps its staged name here
     /// while the delay holds back the old index.
     fn has_switched(&self, point: Option<&Arc<ConsistentPoint>>) -> bool {
         let position = point.and_then(|point| point.indices.get(&self.entry.leader_uuid));
@@ -156,7 +158,7 @@ impl<'a> Member<'a> {
         other.has_switched(None) && final_name(&other.index.name) == final_name(&self.index.name) && other.index.name > self.index.name
     }
 
-    /// Returns the name that a promotion to `moment`, or else to the newest state, gives it.
+    /// Returns the name that a promotion to `point`, or else to the newest state, gives it.
     fn name_at(&self, point: Option<&Arc<ConsistentPoint>>) -> &'a str {
         if self.has_switched(point) {
             final_name(&self.index.name)
@@ -181,7 +183,8 @@ struct Planner<'a> {
 
 impl<'a> Planner<'a> {
     fn plan(&self, target: &Target) -> Result<Plan> {
-        let (name, kept) = (&self.group.name, &self.group.points.kept);
+        let name = &self.group.name;
+        let kept = &self.group.points.kept;
         if *target != Target::Received && !self.group.is_delayed() {
             return Err(Error::illegal_argument(format!("replication group [{name}] has no [apply_delay], so it holds nothing back")));
         }
@@ -201,8 +204,8 @@ impl<'a> Planner<'a> {
                     deletion_of(self.state, self.group, index).ok_or(Error::ResourceNotFound { reason })?;
                 let before = &kept[position];
                 let chosen = self.chosen(Some(before))?;
-                // If only the deleted index is promoted, it need not be consistent with others, so it keeps the writes after that moment
-                // too.
+                // If only the deleted index is promoted, it need not be consistent with others, so it also keeps the writes after that
+                // point.
                 if matches!(chosen.as_slice(), [only] if only.entry.leader_uuid == *deleted) {
                     return self.received(&chosen, Some(before));
                 }
@@ -218,7 +221,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Returns the members that the request names and that the leader had at `moment`.
+    /// Returns the members that the request names and that the leader had at `point`.
     fn chosen(&self, point: Option<&Arc<ConsistentPoint>>) -> Result<Vec<Member<'a>>> {
         let state = self.state;
         let mut members = Vec::new();
@@ -230,10 +233,12 @@ impl<'a> Planner<'a> {
                 members.push(Member { index, entry });
             }
         }
+
         if point.is_none() {
             let new_indices: Vec<Member<'a>> = members.iter().copied().filter(|member| member.index.is_staged()).collect();
             members.retain(|member| !new_indices.iter().any(|new| member.is_replaced_by(new)));
         }
+
         // A name refers to the index that had that name at the consistent point.
         let is_named = |asked: &String, member: &Member<'_>| {
             let name = member.name_at(point);
@@ -245,6 +250,7 @@ impl<'a> Planner<'a> {
         if let Some(asked) = self.asked.iter().find(|asked| !members.iter().any(|member| is_named(asked, member))) {
             return Err(Error::ResourceNotFound { reason: format!("replication group [{group}] has no index [{asked}]{when}") });
         }
+
         members.retain(|member| self.asked.is_empty() || self.asked.iter().any(|asked| is_named(asked, member)));
         if members.is_empty() {
             return Err(Error::ResourceNotFound { reason: format!("replication group [{group}] has no index{when}") });
@@ -256,9 +262,11 @@ impl<'a> Planner<'a> {
         self.assemble(point, chosen.iter().map(|member| (*member, vec![None; member.index.shards.len()])).collect())
     }
 
-    /// Plans for the last moment up to a time. An older one is taken only if the leader is silent: otherwise the rest can still arrive.
+    /// Plans for the last consistent point up to a time. An older one is taken only if the leader is silent: otherwise the rest can still
+    /// arrive.
     fn at_time(&self, millis: i64) -> Result<Plan> {
-        let (name, points) = (&self.group.name, coverage::up_to(self.group, millis));
+        let name = &self.group.name;
+        let points = coverage::up_to(self.group, millis);
         let none =
             || Error::illegal_argument(format!("replication group [{name}] has no consistent point up to that time; {}", self.range()));
         let last = points.last().ok_or_else(none)?;
@@ -275,8 +283,8 @@ impl<'a> Planner<'a> {
             return Err(Error::internal("there is no consistent point to choose from"));
         };
         self.at_point(last).or_else(|error| {
-            let may_pass = matches!(error, Error::IllegalArgument { .. });
-            let near = earlier.iter().rev().take_while(|point| may_pass && last.heard_millis - point.heard_millis <= FALLBACK_MILLIS);
+            let may_fall_back = matches!(error, Error::IllegalArgument { .. });
+            let near = earlier.iter().rev().take_while(|point| may_fall_back && last.heard_millis - point.heard_millis <= FALLBACK_MILLIS);
             let Some(mut plan) = near.map(|point| self.at_point(point)).find_map(Result::ok) else { return Err(error) };
             plan.warnings.push(format!("an earlier consistent point is opened, which lacks acknowledged writes: {error}"));
             Ok(plan)
@@ -293,7 +301,7 @@ impl<'a> Planner<'a> {
         Ok(plan)
     }
 
-    /// Names the indices of a consistent point that a plan opens without all their operations, or that a promotion of the whole group cannot open.
+    /// Names the indices of `point` that a plan opens without all their operations, or that a promotion of the whole group cannot open.
     fn lacking(&self, point: &ConsistentPoint, plan: &Plan) -> Vec<String> {
         let members = self.state.followers_of(self.group).into_iter().filter(|(name, _)| plan.indices.contains(name));
         let opened: BTreeMap<&IndexUuid, &IndexUuid> = members.map(|(_, entry)| (&entry.leader_uuid, &entry.follower_uuid)).collect();
@@ -323,6 +331,7 @@ impl<'a> Planner<'a> {
         if is_resynced_since(self.state, index, point) {
             return Err(refuse("it has had a delta resync since"));
         }
+
         let now = self.group.points.newest().and_then(|newest| newest.indices.get(&entry.leader_uuid));
         let mut cut_points = CutPoints::new();
         for shard in 0..index.number_of_shards() {
@@ -355,6 +364,7 @@ impl<'a> Planner<'a> {
         let &[member] = chosen.as_slice() else {
             return Err(Error::invalid_request("[seq_no] needs exactly one index in [indices]"));
         };
+
         let index = member.index;
         let mut cut_points: CutPoints = vec![None; index.shards.len()];
         for (shard, seq_no) in seq_nos {
@@ -363,6 +373,7 @@ impl<'a> Planner<'a> {
             self.stats(index, *shard)?;
             *cut_at = Some(self.checked(index, *shard, SeqNo(*seq_no)).map_err(|why| refuse(&why))?);
         }
+
         // Use the metadata of the first consistent point that includes all these operations, because it has their mapping.
         let first_point = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_point);
         let has_all = |point: &&Arc<ConsistentPoint>| {
@@ -406,6 +417,7 @@ impl<'a> Planner<'a> {
                     final_name(name)
                 )));
             }
+
             let mut shards = Vec::new();
             for (shard, cut_at) in (0u32..).zip(&cut_points) {
                 let received = self.stats(index, shard)?.max_seq_no;
@@ -414,6 +426,7 @@ impl<'a> Planner<'a> {
                 let node = self.state.primary(&index.uuid, shard).and_then(|primary| self.state.nodes.get(primary.node.as_ref()?));
                 shards.push(ShardCut { seq_no: last, dropped_operations, node: node.map(|node| node.name.clone()) });
             }
+
             let saved_in = shards.iter().any(|shard| shard.dropped_operations > 0).then(|| format!("dropped/{name}"));
             plan.cuts.push(IndexCut { name: name.to_owned(), saved_in, shards });
             plan.indices.push(index.name.clone());
@@ -421,6 +434,7 @@ impl<'a> Planner<'a> {
                 plan.way_back.cut_points.insert(index.uuid.clone(), cut_points);
             }
         }
+
         let members = self.state.followers_of(self.group).into_iter().map(|(name, _)| name);
         plan.left = members.filter(|name| !plan.indices.contains(name)).cloned().collect();
         Ok(plan)

@@ -52,10 +52,12 @@ async fn describe(
     let latest = services.cluster.state();
     let state: &ClusterState = &latest;
     let group = group.map(|group| state.groups.get(&group.name).map_or(group, Arc::as_ref));
+
     let missing = group.and_then(|group| Some(missing_at(state, group, group.points.newest()?))).unwrap_or_default();
     let held_deletions: Vec<String> =
         missing.into_iter().filter(|(_, entry)| uuids.contains(&entry.follower_uuid)).map(|(name, _)| name.clone()).collect();
     let (earliest, resynced) = group.map(|group| reach(state, group, &uuids, &primaries)).unwrap_or_default();
+
     let held = || primaries.values().filter_map(|stats| stats.held);
     DelayStatus {
         apply_delay: group.map(|group| group.options.apply_delay),
@@ -68,10 +70,12 @@ async fn describe(
     }
 }
 
-/// Returns the oldest consistent point at which these indices can be opened, and the names of those that are past the oldest kept one. Pure.
+/// Returns the oldest consistent point at which these indices can be opened, and the names of those that are past the oldest kept one.
+/// Pure.
 fn reach(state: &ClusterState, group: &Group, uuids: &[IndexUuid], primaries: &Primaries) -> (Option<Arc<ConsistentPoint>>, Vec<String>) {
     let Some(oldest) = group.points.kept.first() else { return (None, Vec::new()) };
     let indices: Vec<&IndexMetadata> = uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).map(Arc::as_ref).collect();
+
     // The node of a primary may apply a release before this one does, so being as far as the due consistent point is no sign of a copy.
     let due = group.points.due(group.options.apply_delay).filter(|_| !group.is_paused());
     let is_ahead = |index: &IndexMetadata| {
@@ -80,18 +84,19 @@ fn reach(state: &ClusterState, group: &Group, uuids: &[IndexUuid], primaries: &P
     let lost = indices.iter().filter(|index| is_resynced_since(state, index, oldest) || is_ahead(index));
     let mut resynced: Vec<String> = lost.map(|index| index.name.clone()).collect();
     resynced.sort();
+
     let is_lost = |point: &ConsistentPoint| {
         indices.iter().any(|index| is_resynced_since(state, index, point) || is_past(state, index, point, primaries))
     };
     (group.points.kept.iter().find(|point| resynced.is_empty() || !is_lost(point)).cloned(), resynced)
 }
 
-/// Whether a delta resync has brought an index to a later state of its leader, so that `moment` does not apply to it.
+/// Whether a delta resync has brought an index to a later state of its leader, so that `point` does not apply to it.
 pub(super) fn is_resynced_since(state: &ClusterState, index: &IndexMetadata, point: &ConsistentPoint) -> bool {
     state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.first_point > point.id)
 }
 
-/// Whether a shard of an index has applied, or was copied with, operations that `moment` lacks.
+/// Whether a shard of an index has applied, or was copied with, operations that `point` lacks.
 fn is_past(state: &ClusterState, index: &IndexMetadata, point: &ConsistentPoint, primaries: &Primaries) -> bool {
     let Some(entry) = state.replications.get(&index.name) else { return false };
     (0..index.number_of_shards()).any(|shard| {

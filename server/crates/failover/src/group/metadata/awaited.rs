@@ -1,8 +1,8 @@
 //! Ends the leader's wait for a follower index that this cluster does not have.
 //!
-//! A clone of this cluster has made that follower index, or the cluster runs on disks from before it was made. Until the wait ends, writes
-//! fail and this cluster is no heir. But the index may have been promoted, and then the wait is what fences the leader. So only a cluster
-//! that the voters or a person have chosen ends it.
+//! A clone of this cluster has made that follower index, or the cluster was restored from disks that predate it. Until the wait ends,
+//! writes fail and this cluster is not an in-sync standby. But the index may have been promoted, and then the wait is what fences the
+//! leader. So only a cluster that the voters or an operator have marked as authoritative ends it.
 
 use super::watch::{LeaderIndex, LeaderState};
 use crate::group::synchronous;
@@ -15,10 +15,11 @@ use tandem_state::ClusterState;
 use tandem_state::groups::Group;
 use tandem_state::retired::RetiredReason;
 
-/// For how long a person's choice of this cluster counts without voters. It says nothing about a copy that is started later.
+/// For how long an operator's choice of this cluster counts without voters. It says nothing about a copy that is started later.
 const KEPT_FOR_MILLIS: u64 = 60_000;
 
-/// Asks the leader to stop waiting for such indices. If this cluster is not chosen, returns the name of one of their leader indices instead.
+/// Asks the leader to stop waiting for such indices. If this cluster is not chosen, returns the name of one of their leader indices
+/// instead.
 ///
 /// # Errors
 /// The leader does not agree, or this cluster has no cluster manager.
@@ -32,6 +33,7 @@ pub(super) async fn give_up_absent(
     if absent(&services.cluster.state(), group, there).is_empty() {
         return Ok(None);
     }
+
     // A deposed cluster manager would not know the indices that its successor has made.
     let state = services.cluster.read_index(context).await?;
     for (listed, follower) in absent(&state, group, there) {
@@ -56,7 +58,7 @@ pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUui
 }
 
 /// Returns the awaited indices that are `removed`, each with its leader index: no later plan could tell that they were here. Absent ones
-/// count too for the leader indices `begun_by_choice`, which a person or the voters have just told this cluster to follow.
+/// count too for the leader indices `begun_by_choice`, which an operator or the voters have just told this cluster to follow.
 pub(super) fn gone(
     state: &ClusterState,
     group: &Group,
@@ -107,7 +109,7 @@ pub(super) fn is_absent(state: &ClusterState, follower: &str) -> bool {
     !follower.is_empty() && state.live_index(&IndexUuid(follower.to_owned())).is_none()
 }
 
-/// Whether the record of the lead names this incarnation, or, if it names none, a person has just kept this cluster.
+/// Whether the leadership record names this incarnation or, if it names none, an operator has just marked this cluster as authoritative.
 fn is_chosen(state: &ClusterState, group: &Group) -> bool {
     match state.candidacy(&group.name).and_then(|candidacy| candidacy.record().incarnations.get(candidacy.me).map(|named| named.mark.id)) {
         Some(id) => id == state.incarnations.current().id,

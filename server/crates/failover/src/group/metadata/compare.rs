@@ -50,7 +50,8 @@ pub(super) enum Here<'a> {
     Nothing,
     /// The delayed follower of a deleted index. The new follower begins under this provisional name.
     Predecessor(String),
-    /// A regular index, a damaged member, or the follower of another leader at the same address. It may share history with the leader index.
+    /// A regular index, a damaged member, or the follower of another leader at the same address. It may share history with the leader
+    /// index.
     Other(&'a IndexMetadata),
 }
 
@@ -67,6 +68,7 @@ pub(super) fn compare<'a>(
     let names: BTreeSet<&String> = there.indices.iter().map(|index| &index.name).collect();
     let delay_millis = i64::try_from(group.options.apply_delay.as_millis()).unwrap_or(i64::MAX);
     let has_waited = |entry: &ReplicationEntry| entry.still_since_millis.is_some_and(|since| now_millis - since >= delay_millis);
+
     let mut followed = BTreeSet::new();
     for (name, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
         let index = state.index_by_uuid(&entry.follower_uuid).filter(|_| !entry.has_failed());
@@ -102,6 +104,7 @@ pub(super) fn compare<'a>(
             }
         }
     }
+
     for listed in there.indices.iter().filter(|listed| !followed.contains(&listed.uuid)) {
         found.newcomer(state, group, listed, is_first);
     }
@@ -109,7 +112,7 @@ pub(super) fn compare<'a>(
 }
 
 /// Whether a member of a standby has lost a shard, and is to be copied anew. The leader acknowledges writes alone during that copy, so for
-/// a strict index a person decides.
+/// a strict index an operator decides.
 pub(super) fn needs_repair(state: &ClusterState, group: &Group, entry: &ReplicationEntry, now_millis: i64) -> bool {
     let is_automatic = group.options.standby && entry.is_running() && state.maintenance_until(&group.name, now_millis).is_none();
     let Some(index) = state.index_by_uuid(&entry.follower_uuid).filter(|_| is_automatic) else { return false };
@@ -143,12 +146,14 @@ impl<'a> Differences<'a> {
         let is_removed = |index: &IndexMetadata| self.removed.iter().any(|(uuid, _)| *uuid == index.uuid);
         let present = state.indices.get(&name).filter(|index| !is_removed(index) && !index.is_branch());
         let entry = present.and_then(|index| state.replications.get(&name).filter(|entry| entry.follows(index)));
+
         // Once the promoted index is deleted, the group follows its leader index again. A new definition lacks the stored group's marks.
         let is_promoted = present.is_some() && state.followed_group(&group.name).is_ok_and(|stored| stored.has_promoted(&listed.uuid));
         if is_promoted || listed.leader_cluster == state.cluster_uuid || state.lifecycle.was_deleted(&listed.uuid) {
             self.spared.extend(present.map(|index| index.uuid.clone()));
             return;
         }
+
         let here = match (present, entry) {
             (None, _) => match local_stream(state, &name).filter(|_| group.is_delayed() && !is_first) {
                 Some(stream) => Err(format!("data stream [{stream}] exists, and may hold writes that the leader lacks")),
@@ -164,6 +169,7 @@ impl<'a> Differences<'a> {
             }
             (Some(index), _) => Ok(Here::Other(index)),
         };
+
         match here {
             Ok(here) => self.wanted.push(Wanted { listed, leader, name, here }),
             Err(reason) => drop(self.unfollowed.insert(name, reason)),

@@ -30,6 +30,7 @@ pub(crate) fn poll(
     // A copy in the model has every operation as soon as it has started.
     let (replacements, _) = replacements::find(state, group, &there, &found);
     replacements::keep_sources(state, group, &there, &replacements, &mut found);
+
     let mut plan = Plan::default();
     for wanted in &found.wanted {
         let step = match wanted.here {
@@ -43,6 +44,7 @@ pub(crate) fn poll(
         };
         plan.add(state, group, wanted, step);
     }
+
     let begun = found.wanted.iter().filter(|wanted| is_first && !matches!(wanted.here, Here::Member(..)));
     plan.given_up.extend(awaited::gone(state, group, &there, &found.removed, &begun.map(|wanted| &wanted.listed.uuid).collect()));
     let unfollowed = task::unconfirmed(state, group, &there, &|name| found.unfollowed.contains_key(name)).into_iter().collect();

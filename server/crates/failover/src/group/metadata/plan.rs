@@ -73,15 +73,21 @@ pub(super) async fn plan(
 ) -> Result<Plan> {
     let mut found = compare(state, group, there, is_first, clock::wall_millis());
     let replacements = replacements::plan(services, context, (state, group), there, &mut found).await;
+
     let begins = found.wanted.iter().filter(|wanted| is_first && !matches!(wanted.here, Here::Member(..)));
     let mut begun_by_choice: BTreeSet<&IndexUuid> = begins.map(|wanted| &wanted.listed.uuid).collect();
+
+    // One command creates at most `CREATED_MAX` followers. The rest are left for the next one.
     let ranks = order_bootstraps(state, there, &mut found.wanted);
-    let (mut plan, mut created) = (Plan::default(), 0);
+    let mut plan = Plan::default();
+    let mut created = 0;
     found.wanted.retain(|wanted| {
         created += usize::from(matches!(wanted.here, Here::Nothing));
         created <= CREATED_MAX || !matches!(wanted.here, Here::Nothing)
     });
     plan.is_partial = created > CREATED_MAX;
+
+    // The histories of a closed index can be compared only while its stores are open.
     let closed = found.wanted.iter().filter_map(|wanted| match wanted.here {
         Here::Other(index) if !state.is_replicable(index) => Some(index.uuid.clone()),
         _ => None,
@@ -90,6 +96,7 @@ pub(super) async fn plan(
     if !closed.is_empty() {
         submit(services, context, GroupCommand::KeepOpen(closed)).await?;
     }
+
     let planner = Planner { services, context, state, group, definitions: there.definitions.as_ref() };
     let mut begun = Vec::new();
     let steps = join_in_batches(AT_ONCE, found.wanted.iter().map(|wanted| planner.step(wanted))).await;
@@ -121,14 +128,17 @@ pub(super) async fn plan(
             }
         }
     }
+
     let strays = streams::strays(state, group, there, &found, &begun);
     found.removed.extend(strays.into_iter().map(|uuid| (uuid, Some(RetiredReason::NotOnLeader))));
     plan.given_up.extend(awaited::gone(state, group, there, &found.removed, &begun_by_choice));
+
     if let Some(definitions) = &there.definitions {
         roles::require_definitions(services, context, group.rule.roles.as_ref())?;
         plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
         plan.command.definitions = std::mem::take(&mut plan.standby.changes);
     }
+
     plan.command = TakeMetadata {
         group: group.name.clone(),
         epoch: group.epoch,
@@ -178,6 +188,7 @@ impl Plan {
             }
             TakeStep::Resync(resync) => &resync.follower_uuid,
         };
+
         let is_new = !matches!(step, TakeStep::Update(_));
         // Beside the group's follower, the cluster may have another that a setting of the leader index asks for.
         let absent = listed.also_awaited.iter().filter(|other| awaited::is_absent(state, other));
@@ -188,6 +199,7 @@ impl Plan {
                 self.unawaited.push(follower.clone());
             }
         }
+
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
         self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });
     }
@@ -205,10 +217,12 @@ pub(super) fn first_step(state: &ClusterState, group: &Group, wanted: &Wanted<'_
     };
     let policy = wanted.listed.policy.clone();
     let response = wire::DescribeIndexResponse { cluster_uuid: group.peer.uuid.clone(), policy, ..Default::default() };
+
     if let Some(index) = existing {
         let described = Leader { alias: &rule.leader_alias, answer: &response, index: leader, roles: rule.roles.as_ref() };
         return Ok(TakeStep::Resync(Box::new(resync::command(state, index, &request, &described)?)));
     }
+
     let mut start = api::new_follower(state, &request, rule.leader_alias.clone(), leader.name.clone(), response, leader);
     start.index.aliases.clear();
     if let Here::Predecessor(held) = &wanted.here {
@@ -224,7 +238,8 @@ impl Planner<'_> {
     /// Returns the step for a leader index, and the index that is retired to make its name free.
     #[tandem_common::boxed]
     async fn step(&self, wanted: &Wanted<'_>) -> Result<(TakeStep, Option<(IndexUuid, RetiredReason)>)> {
-        let (rule, leader) = (&self.group.rule, &**wanted.leader);
+        let rule = &self.group.rule;
+        let leader = &**wanted.leader;
         if let Here::Member(index, entry) = wanted.here {
             if entry.taken_over.settings != leader.settings_version {
                 self.check_analysis(leader, &entry.overrides).await?;
@@ -234,11 +249,12 @@ impl Planner<'_> {
             }
             return Ok((TakeStep::Update(index.uuid.clone()), None));
         }
+
         self.check_start(wanted).await?;
         let mut retired = None;
         if let Here::Other(index) = wanted.here {
             let described = Leader { alias: &rule.leader_alias, answer: &Default::default(), index: leader, roles: rule.roles.as_ref() };
-            match self.obstacle(index, &described).await? {
+            match self.resync_blocker(index, &described).await? {
                 None => return Ok((first_step(self.state, self.group, wanted, Some(index))?, None)),
                 Some(reason) => retired = Some((index.uuid.clone(), reason)),
             }
@@ -247,10 +263,12 @@ impl Planner<'_> {
     }
 
     async fn check_start(&self, wanted: &Wanted<'_>) -> Result<()> {
-        let (rule, leader) = (&self.group.rule, wanted.leader);
+        let rule = &self.group.rule;
+        let leader = wanted.leader;
         if BLOCK_START.get(self.state) {
             return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
         }
+
         tandem_state::index_names::validate(final_name(&wanted.name))?;
         // The administrator who put the group has allowed the saved objects, whatever the role covers.
         if !rule.takes_saved_objects(&wanted.name) {
@@ -260,11 +278,13 @@ impl Planner<'_> {
         overrides::refuse_other_shards(&rule.settings, leader)?;
         self.check_analysis(leader, &rule.settings).await?;
         mapping_trial::of_leader(leader).await?;
+
         if wanted.listed.leader_cluster.is_empty() {
             return Ok(());
         }
         // In a ring of clusters, copies of copies would be made forever.
-        let (index, role) = (leader.name.clone(), roles::leader_role(rule.roles.as_ref()));
+        let index = leader.name.clone();
+        let role = roles::leader_role(rule.roles.as_ref());
         let request = wire::DescribeIndexRequest { index, role, feature_level: self.state.feature_level, ..Default::default() };
         let response = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, ASK_LIMIT).await?;
         let here = format!("{}/", self.state.cluster_uuid);
@@ -278,7 +298,8 @@ impl Planner<'_> {
         if let Some(definitions) = self.definitions {
             let mut settings = leader.replicated_settings();
             settings.apply(overrides);
-            let (mapping, rule) = (leader.mapping.to_json(), leader.mapping.token_rule());
+            let mapping = leader.mapping.to_json();
+            let rule = leader.mapping.token_rule();
             tandem_action::admin::dictionaries::check(self.services, self.context, &settings, &mapping, rule).await?;
             if standby::check_with_copies(self.services.cluster.state(), settings, definitions).await? {
                 return Ok(());
@@ -288,7 +309,7 @@ impl Planner<'_> {
     }
 
     /// Returns why an existing index cannot follow by delta resync, if it cannot.
-    async fn obstacle(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<Option<RetiredReason>> {
+    async fn resync_blocker(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<Option<RetiredReason>> {
         if faults::is_beyond_recovery(self.state, here, clock::wall_millis(), Duration::MAX) {
             return repair::check(self.services, self.context, self.state, here, leader).await.map(Some);
         }

@@ -1,4 +1,4 @@
-//! Tells a follower the prefixes of its leader's rehearsals. Its pipelines run before it forwards a write, so only it can refuse one that
+//! Tells a follower the prefixes of its leader's DR drills. Its pipelines run before it forwards a write, so only it can refuse one that
 //! was meant for a branch.
 
 use std::collections::BTreeSet;

@@ -39,6 +39,7 @@ pub(super) async fn check(
     if !faults::is_beyond_recovery(state, index, clock::wall_millis(), services.machine.uptime()) {
         return not_yet("waits for its nodes");
     }
+
     let nodes = node_condition::of_cluster(services).await;
     let has_room = state.nodes.values().any(|node| node.is_data() && nodes.get(&node.id).is_none_or(|node| !node.is_low_on_disk));
     let on_bad_disk = &services.memory::<FailedOnBadDisk>().0;
@@ -47,11 +48,15 @@ pub(super) async fn check(
         on_bad_disk.lock().insert(index.uuid.clone());
         return not_yet("is repaired once the disks work and have room");
     }
+
+    // The shard may have failed only because of the disk, so retry its allocation before giving up the index.
     if on_bad_disk.lock().contains(&index.uuid) {
         services.cluster.submit(context, Command::Reroute(Reroute { retry_failed: true, ..Reroute::default() })).await?;
         on_bad_disk.lock().remove(&index.uuid);
         return not_yet("tries to open it once more");
     }
+
+    // Retire the damaged index only if every shard of the leader answers, since the new copy has to come from there.
     let remote = services.remotes.get(state, leader.alias)?;
     for (shard, metadata) in (0..).zip(&leader.index.shards) {
         let shard = wire::ShardRef {

@@ -45,7 +45,8 @@ pub(super) fn find(
     there: &LeaderState,
     found: &Differences<'_>,
 ) -> (Replacements, Vec<(IndexUuid, Replacement)>) {
-    let (mut unfinished, mut copied) = (Replacements::new(), Vec::new());
+    let mut unfinished = Replacements::new();
+    let mut copied = Vec::new();
     let view = View::of(state, group, there, found);
     for listed in &there.indices {
         let Some(replacement) = view.replacement_by(listed) else { continue };
@@ -108,6 +109,7 @@ impl<'a> View<'a> {
         let (members, whole, losers, leaving) = Default::default();
         let listed: BTreeMap<&IndexUuid, &LeaderIndex> = there.indices.iter().map(|index| (&index.uuid, index)).collect();
         let mut view = View { state, group, earlier, members, whole, losers, leaving, listed: listed.clone() };
+
         let removed: BTreeSet<&IndexUuid> = found.removed.iter().map(|(uuid, _)| uuid).collect();
         for (_, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
             let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { continue };
@@ -129,6 +131,7 @@ impl<'a> View<'a> {
             };
             lost.into_iter().for_each(|alias| view.losers.entry(alias).or_default().extend([source(index)]));
         }
+
         // An alias may move on before the copy that it went to is complete.
         for (leader, replacement) in earlier {
             let now = listed.get(leader).map(|listed| view.aliases_of(listed)).unwrap_or_default();
@@ -170,21 +173,25 @@ impl<'a> View<'a> {
 
     /// Returns what a leader index replaces, if anything.
     fn replacement_by(&self, listed: &LeaderIndex) -> Option<Replacement> {
-        let (earlier, is_new) = (self.earlier.get(&listed.uuid), !self.members.contains_key(&listed.uuid));
+        let earlier = self.earlier.get(&listed.uuid);
+        let is_new = !self.members.contains_key(&listed.uuid);
         let is_whole = self.whole.contains_key(&listed.uuid);
         if earlier.is_none() && !is_new && is_whole && self.losers.is_empty() {
             return None;
         }
+
         let index = self.group.rule.follower_of(&listed.name)?;
         // A member that was promoted alone is no unfinished copy, and keeps its aliases.
         let was_promoted = self.state.groups.get(&self.group.name).is_some_and(|stored| stored.has_promoted(&listed.uuid));
         if was_promoted && self.state.indices.get(&index).is_some_and(|index| self.state.is_leader_index(index)) {
             return None;
         }
+
         let mut replacement = Replacement { index, aliases: self.aliases_of(listed), ..earlier.cloned().unwrap_or_default() };
         if let Some(copy) = self.whole.get(&listed.uuid).filter(|_| earlier.is_none()) {
             replacement.own_aliases = copy.aliases.keys().cloned().collect();
         }
+
         let resized = listed.metadata.as_ref().map(|leader| IndexUuid(RESIZE_SOURCE_UUID.text(&leader.settings).to_owned()));
         let resized = resized.filter(|uuid| !uuid.as_str().is_empty());
         replacement.is_filled |= resized.is_some() || listed.metadata.as_ref().is_some_and(|leader| leader.is_restored());
@@ -200,6 +207,7 @@ impl<'a> View<'a> {
         if sources.is_empty() && replacement.sources.is_empty() && replacement.is_filled && !is_whole {
             sources.extend(self.deleted_before(&replacement));
         }
+
         // The write index of an alias does not replace an earlier index of it that retention deletes.
         for (alias, losers) in replacement.aliases.iter().filter_map(|alias| Some((alias, self.losers.get(alias.as_str())?))) {
             let may_be_earlier = !replacement.is_filled && self.is_write_index(listed, alias);
@@ -208,9 +216,11 @@ impl<'a> View<'a> {
             };
             sources.extend(losers.clone().into_iter().filter(|(_, source)| !(may_be_earlier && is_earlier(source))));
         }
+
         for (uuid, new) in sources {
             replacement.sources.entry(uuid).or_insert(new);
         }
+
         // A source is a member, or has had to give up its name. It may have gained aliases since it became one.
         let own = self.members.get(&listed.uuid).map(|(index, _)| &index.uuid);
         replacement.sources.retain(|uuid, source| match self.state.index_by_uuid(uuid).filter(|_| Some(uuid) != own) {
@@ -225,6 +235,7 @@ impl<'a> View<'a> {
             }
             index => index.is_some_and(|index| self.state.is_retired(index)),
         });
+
         (!replacement.sources.is_empty()).then_some(replacement)
     }
 }

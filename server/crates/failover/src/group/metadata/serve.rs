@@ -36,6 +36,7 @@ pub async fn answer_watch_group(
 ) -> Result<wire::WatchGroupResponse> {
     Follower::of(&services.access, context, &request.role, &[])?.require_listing()?;
     services.indices.follower_levels().record(context, request.feature_level);
+
     let group = read_group(context, &request.group)?;
     let counts = |state: &ClusterState| state.counts_in_group(&group.name, &group.peer.uuid, request.incarnation);
     // A call that does not wait only lists, as for a promotion.
@@ -46,6 +47,7 @@ pub async fn answer_watch_group(
     // A node that lags could report a state before one that the caller has taken from another node.
     let state = services.cluster.read_index(&own()).await?;
     lineage::require_known(&services.cluster, &own(), &request.position).await?;
+
     let confirmation = ConfirmMetadata {
         group: group.name.clone(),
         follower: group.peer.uuid.clone(),
@@ -56,20 +58,25 @@ pub async fn answer_watch_group(
     if request.taken_version > 0 && counts(&state) && confirmation.next_part(&state).is_some() {
         submit(services, &own(), GroupCommand::ConfirmMetadata(confirmation)).await?;
     }
+
     // A call that does not wait may carry a definition that is not stored yet. The permission is that of an announcement.
     let may_announce = Follower::of(&services.access, context, &request.role, &[])?.require(VALIDATE, &group.rule.pattern).is_ok();
     if request.wait_millis > 0 && counts(&state) && may_announce {
         alone_after::take_from_follower(services, &own(), &state, &group).await?;
     }
+
     let deadline = clock::now() + Duration::from_millis(request.wait_millis.into()).min(WAIT_MAX);
-    let (mut states, mut offer) = (services.cluster.watch(), standby::Offer::default());
+    let mut states = services.cluster.watch();
+    let mut offer = standby::Offer::default();
     loop {
         let state = Arc::clone(&states.borrow_and_update());
         // While both clusters follow each other, as for an instant of a planned switch, neither has the group's metadata to offer.
         if follows_caller(&state, &group) {
-            let (here, name) = (&state.cluster_name, &group.name);
+            let here = &state.cluster_name;
+            let name = &group.name;
             return Err(Error::ShardNotReady { reason: format!("cluster [{here}] follows replication group [{name}] of its caller") });
         }
+
         let follower = Follower::of(&services.access, context, &request.role, &[])?;
         let indices = visible_indices(&state, &group, &follower, &|index| request.known.contains_key(index.uuid.as_str()))?;
         // These were hidden before an upgrade, or while this cluster did not store the group.
@@ -79,11 +86,14 @@ pub async fn answer_watch_group(
             submit(services, &own(), GroupCommand::KeepReplicated(hidden)).await?;
             continue;
         }
+
+        // A closed index can be replicated only while its stores are open.
         let closed: Vec<IndexUuid> = indices.iter().filter(|index| !state.is_replicable(index)).map(|index| index.uuid.clone()).collect();
         if !closed.is_empty() {
             submit(services, &own(), GroupCommand::KeepOpen(closed)).await?;
             continue;
         }
+
         let rehearsal_prefixes = prefixes::offered(&state, &group, request.feature_level);
         let mut response = wire::WatchGroupResponse {
             cluster_uuid: state.cluster_uuid.clone(),
@@ -99,6 +109,7 @@ pub async fn answer_watch_group(
         if group.options.standby {
             response.fingerprint = offer.renew(services, (&state, &group), (&follower, &request), response.fingerprint).await?;
         }
+
         if response.fingerprint != request.seen {
             response.definitions = offer.into_bytes(&request).await?;
             response.indices = indices.iter().map(|index| entry(&state, &group, &request, index)).collect::<Result<_>>()?;
@@ -106,6 +117,7 @@ pub async fn answer_watch_group(
             response.followed_from_caller = from_caller.map(|entry| entry.leader_uuid.to_string()).collect();
             return Ok(response);
         }
+
         if !matches!(clock::timeout(deadline.saturating_duration_since(clock::now()), states.changed()).await, Some(Ok(()))) {
             return Ok(response);
         }
@@ -152,6 +164,7 @@ fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest,
         // A group takes its metadata as a whole, so the index cannot be left out.
         index.check_follower_level(request.feature_level)?;
     }
+
     let upstream = state.replications.get(&index.name).filter(|entry| entry.follows(index));
     Ok(wire::GroupIndex {
         uuid: index.uuid.to_string(),

@@ -31,6 +31,7 @@ pub(super) fn strays(
     if group.is_delayed() {
         return Vec::new();
     }
+
     let is_removed = |uuid: &IndexUuid| found.removed.iter().any(|(removed, _)| removed == uuid);
     let members = state.followers_of(group).into_iter().filter(|(_, entry)| !is_removed(&entry.follower_uuid));
     let mut streams: BTreeSet<&str> = members.filter_map(|(name, _)| state.data_stream_of(name)).map(|(name, _)| name.as_str()).collect();
@@ -39,6 +40,7 @@ pub(super) fn strays(
     if streams.is_empty() {
         return Vec::new();
     }
+
     let backing = streams.iter().filter_map(|name| state.data_streams.get(*name)).flat_map(|stream| state.backing_indices(stream));
     let namesakes = new.iter().filter_map(|name| state.indices.get(*name));
     let on_leader: BTreeSet<String> = there.indices.iter().filter_map(|index| group.rule.follower_of(&index.name)).collect();

@@ -27,8 +27,8 @@ const POLL_WAIT: Duration = Duration::from_secs(5);
 const RETRY_WAIT: Duration = Duration::from_secs(2);
 /// The pause after a failure.
 const FAILURE_PAUSE: Duration = Duration::from_millis(250);
-/// The minimum pause between two looks at the members, however often the cluster state changes.
-const LOOK_PAUSE: Duration = Duration::from_millis(200);
+/// The minimum pause between two checks of the members, however often the cluster state changes.
+const MEMBER_CHECK_PAUSE: Duration = Duration::from_millis(200);
 /// The timeout for planning and committing one response.
 const ROUND_LIMIT: Duration = Duration::from_secs(120);
 /// Below feature level 11: how long aliases wait before they move to a member whose first copy is not complete.
@@ -37,31 +37,35 @@ const COPY_WAIT: Duration = Duration::from_secs(10);
 /// Runs until it is cancelled or the group is no longer followed.
 #[tandem_common::boxed]
 pub(in crate::group) async fn run(services: &CcrServices, name: &str) {
-    let (mut cursor, mut logged) = (Cursor::default(), None);
+    let mut cursor = Cursor::default();
+    let mut logged = None;
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return };
         let outcome = round(services, &state, group, &mut cursor).await;
         let failure = outcome.as_ref().err();
         point_task::note_metadata_failure(services, name, failure.cloned());
-        // The task of the consistent points reports a leader that cannot be reached.
+
+        // The consistent point task reports a leader that cannot be reached.
         let message = failure.filter(|error| !error.is_retryable()).map(Error::to_string);
         if let Some(error) = message.as_ref().filter(|_| message != logged) {
             log::warn!(group = name, error, "cannot take the metadata of a group");
         }
         logged = message;
+
         if let Err(error) = outcome {
             if lineage::is_mismatch(&error) {
                 pause(services, name, &error).await;
             }
-            // The leader may have been put back to an older state meanwhile, in which the version would mean something else.
+            // The leader may have been restored from a backup meanwhile, and the version would then mean something else.
             cursor = Cursor::default();
             clock::sleep(FAILURE_PAUSE).await;
         }
     }
 }
 
-/// Leaves it to a person what becomes of a group whose leader was put back. If the commit fails, the next round tries again.
+/// Pauses a group whose leader was restored from a backup, so that an operator decides what to do. If the commit fails, the next round
+/// tries again.
 async fn pause(services: &CcrServices, name: &str, error: &Error) {
     let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: format!("{AUTOMATIC}{error}") });
     log::error!(group = name, %error, "a replication group is paused");
@@ -77,6 +81,7 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
         cursor.seen = 0;
     }
     cursor.served.retain(|uuid| needy.contains(uuid));
+
     let wait = if group.is_unsettled() { RETRY_WAIT } else { POLL_WAIT };
     let there = tokio::select! {
         biased;
@@ -86,6 +91,7 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
             return Ok(());
         }
     };
+
     match there {
         Some(there) => {
             let before = std::mem::replace(cursor, take(services, state, &group.name, &there).await?);
@@ -117,7 +123,7 @@ async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &
     }
     let mut before = None;
     while states.changed().await.is_ok() {
-        clock::sleep(LOOK_PAUSE).await;
+        clock::sleep(MEMBER_CHECK_PAUSE).await;
         let now = states.borrow_and_update().clone();
         let before = before.get_or_insert_with(|| known(state, group));
         let has_copied = now.unfinished_replacements(group).len() < state.unfinished_replacements(group).len();
@@ -131,12 +137,15 @@ async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &
 /// Commits a response of the leader that was asked for in the state `asked`. Returns the cursor for the next poll.
 #[tandem_common::boxed]
 async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &LeaderState) -> Result<Cursor> {
-    let (context, state) = (Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT), services.cluster.state());
-    let (group, before) = (state.followed_group(name)?, asked.followed_group(name)?);
+    let context = Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT);
+    let state = services.cluster.state();
+    let group = state.followed_group(name)?;
+    let before = asked.followed_group(name)?;
     // The response is older than what another caller has taken, or leaves out metadata that a member has come to need.
     if (group.epoch, group.metadata_serial) != (before.epoch, before.metadata_serial) || known(&state, group) != known(asked, before) {
         return Ok(Cursor::default());
     }
+
     let awaits_other_copy = give_up_absent(services, &context, group, there).await?;
     let mut plan = plan(services, &context, (&state, group), there, false).await?;
     planted!(AliasesOneByOne, {
@@ -144,6 +153,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
             take_late_and_in_part(&mut plan).await;
         }
     });
+
     let mut unfollowed = plan.command.unfollowed.clone();
     // Until the aliases of such a copy are in place, the leader must not count on this cluster to have its writes.
     let behind: Vec<String> =
@@ -154,9 +164,11 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         let after = submit(services, &context, GroupCommand::TakeMetadata(plan.command)).await?;
         unfollowed.clone_from(after.group(name)?.follow_errors());
     }
+
     if plan.is_partial {
         return Ok(Cursor::default());
     }
+
     report_promoted(services, group, there).await;
     let now = services.cluster.state();
     let unfollowed = unconfirmed(&now, group, there, &|name| unfollowed.contains_key(name) || behind.contains(name));
@@ -223,6 +235,7 @@ pub(crate) async fn prepare(services: &CcrServices, state: &ClusterState, group:
         synchronous::give_up(services, &group.rule.leader_alias, index.clone(), follower.clone()).await?;
     }
     log(state, &plan.command);
+
     if state.feature_level >= feature_level::REPLACEMENTS {
         return Ok(());
     }
@@ -247,6 +260,7 @@ fn log(state: &ClusterState, command: &TakeMetadata) {
             None => log::info!(group, index = index.name, "the leader index was deleted; deleting its follower"),
         }
     }
+
     for taken in command.taken.iter().filter(|taken| !matches!(taken.step, TakeStep::Update(_))) {
         log::info!(group, leader_index = taken.leader.name, "a new index is followed");
     }
@@ -254,10 +268,12 @@ fn log(state: &ClusterState, command: &TakeMetadata) {
     for (_, replacement) in command.replacements.iter().filter(|(leader, _)| !is_known(*leader)) {
         log::info!(group, index = replacement.index, "the sources of an index stay until it is copied");
     }
+
     // Members change with every step of a policy.
     for change in command.definitions.iter().filter(|change| change.kind != Kind::Member.name()) {
         log::info!(group, ?change, "taking a definition of the leader");
     }
+
     let is_new =
         |index: &String, reason: &String| state.groups.get(group).is_some_and(|group| group.follow_errors().get(index) != Some(reason));
     for (index, reason) in command.unfollowed.iter().filter(|(index, reason)| is_new(index, reason)) {

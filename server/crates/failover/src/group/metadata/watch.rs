@@ -20,7 +20,7 @@ use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 /// The timeout of a call beyond its wait. The leader may need a quorum read and two commits.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
 
-/// What a follower says about the leader's previous response.
+/// What a follower reports about the leader's previous response.
 #[derive(Debug, Default)]
 pub(super) struct Cursor {
     /// Its fingerprint; zero to be answered at once and in full.
@@ -52,7 +52,7 @@ pub(super) struct LeaderState {
     pub(super) partner: Option<String>,
 }
 
-/// One of them. The fields are described in `metadata.proto`.
+/// One index of the leader. The fields are described in `metadata.proto`.
 #[derive(Debug)]
 pub(super) struct LeaderIndex {
     pub(super) uuid: IndexUuid,
@@ -113,12 +113,15 @@ pub(super) async fn watch(
         feature_level: state.feature_level,
         ..wire::WatchGroupRequest::default()
     };
+
     let own = standby::ask(services, state, group, &mut request)?;
     let response = services.remotes.get(state, &group.rule.leader_alias)?.watch_group(request, wait + CALL_LIMIT).await?;
     leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
     lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
+
     alone_after::take(services, &group.name, &response.alone_after).await?;
     prefixes::take(services, &group.name, &response.rehearsal_prefixes).await?;
+
     if response.fingerprint == cursor.seen {
         return Ok(None);
     }

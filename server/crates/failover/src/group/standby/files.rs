@@ -55,6 +55,7 @@ pub(crate) async fn check_with_copies(state: Arc<ClusterState>, settings: Settin
             }
         }
     }
+
     blocking::run(move || build(&state, &settings, incoming).map(|()| true)).await
 }
 
@@ -75,7 +76,8 @@ pub(super) fn read(state: &ClusterState, group: &Group) -> BTreeMap<String, Arc<
 
 /// Reads the analysis files at these paths, except those that are too large or cannot be read. Blocks.
 pub fn read_files(paths: BTreeSet<String>) -> BTreeMap<String, Arc<str>> {
-    let (mut files, mut room) = (BTreeMap::new(), TOTAL_BYTES_MAX);
+    let mut files = BTreeMap::new();
+    let mut room = TOTAL_BYTES_MAX;
     for path in paths {
         match read_word_file(&path, room.min(FILE_BYTES_MAX)) {
             Ok(text) => {

@@ -27,7 +27,8 @@ use tandem_state::standby::OwnEntries;
 /// The node is stopping.
 #[tandem_common::boxed]
 pub async fn definitions(state: &Arc<ClusterState>, group: &Group) -> Result<Definitions> {
-    let (state, group) = (Arc::clone(state), group.clone());
+    let state = Arc::clone(state);
+    let group = group.clone();
     blocking::run(move || {
         let mut definitions = Definitions::of(&state, &group);
         definitions.set_files(files::read(&state, &group));

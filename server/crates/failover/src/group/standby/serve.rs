@@ -55,9 +55,10 @@ impl Offer {
             self.digests = self.definitions.digests();
         }
         self.source = Some((Arc::clone(state), of_indices));
+
         let mut hasher = std::hash::DefaultHasher::new();
         (of_indices, &self.digests).hash(&mut hasher);
-        // From that level on the standby takes templates in another way, so it is to look at them again.
+        // From that level on the standby takes templates in another way, so it has to compare them again.
         if state.feature_level.min(request.feature_level) >= feature_level::FOLLOWER_PLACEMENT {
             hasher.write_u32(feature_level::FOLLOWER_PLACEMENT);
         }
@@ -69,6 +70,7 @@ impl Offer {
         let Some((state, _)) = self.source.take() else { return Ok(Bytes::new()) };
         self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
         self.definitions.retain_kinds(&|kind| kind != Kind::Archive.name() || request.feature_level >= feature_level::ARCHIVE);
+
         state.templates.check_follower_level(&self.definitions, request.feature_level)?;
         let level = request.feature_level;
         state.check_pipelines_for_standby(&self.definitions, level)?;
@@ -81,6 +83,7 @@ impl Offer {
         if level < feature_level::TOKEN_RULE && [Kind::IndexTemplate, Kind::ComponentTemplate].into_iter().any(is_sent) {
             blocking::run(move || synonym_level::check_for_standby(&state.templates, level)).await?;
         }
+
         to_bytes(&self.definitions)
     }
 }

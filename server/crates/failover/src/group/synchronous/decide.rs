@@ -8,7 +8,7 @@ use tandem_state::command::synchronous::SetFollowerPart;
 use tandem_state::groups::HELD_PREFIX;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
 
-/// How long writes wait for a joining follower that does not become complete.
+/// How long writes wait for a joining follower that does not get in sync.
 const AWAITED_MAX: Duration = Duration::from_secs(5);
 
 /// The current and the desired state of one synchronous follower of an index.
@@ -21,7 +21,7 @@ pub(super) struct Case<'a> {
     pub(super) shards: usize,
 }
 
-/// The change to make to a follower's part.
+/// The change to make to a follower's sync state.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     Keep,
@@ -41,7 +41,7 @@ impl Case<'_> {
         }
     }
 
-    /// The primaries began `reports` after they had applied `self.part`. `awaited_for` is how long the part has been
+    /// The primaries began `reports` after they had applied `self.part`. `awaited_for` is how long the sync state has been
     /// [`PartState::Awaited`].
     pub(super) fn decide(&self, reports: &[ShardReport], awaited_for: Duration) -> Decision {
         let (part, wanted) = match (self.part, &self.wanted) {
@@ -51,6 +51,7 @@ impl Case<'_> {
             (Some(part), wanted) => (part, wanted),
         };
         let is_level = |report: &ShardReport, link: &LinkReport| link.confirmed >= report.max_seq_no;
+
         match part.state {
             PartState::Joining | PartState::Alone => {
                 self.candidate(part, reports, is_level).map_or(Decision::Keep, |follower| Decision::Set(PartState::Awaited, follower))
@@ -62,7 +63,8 @@ impl Case<'_> {
                 Decision::Set(if part.times_alone > 0 { PartState::Alone } else { PartState::Joining }, part.follower.clone())
             }
             PartState::Awaited => Decision::Keep,
-            // A follower that does not respond may have been promoted. Keeping its part then stops this cluster from acknowledging writes.
+            // A follower that does not respond may have been promoted. Keeping its sync state then stops this cluster from acknowledging
+            // writes.
             PartState::Complete if wanted.is_none() && self.has_answered(part, reports) => Decision::Remove,
             PartState::Complete if self.is_stalled(reports) => Decision::Set(PartState::Alone, part.follower.clone()),
             PartState::Complete if part.follower.index_uuid.is_empty() => {

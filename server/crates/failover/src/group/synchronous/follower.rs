@@ -1,5 +1,5 @@
 //! On the follower: records whether the leader's writes wait for an index, and asks the leader before an operation that would block them.
-//! The record in the cluster state is called the note.
+//! The cluster state caches the sync state that the leader last reported.
 
 use super::{ACTION, command};
 use std::time::Duration;
@@ -20,14 +20,14 @@ use tokio::sync::watch;
 
 /// How long a change on the leader may take.
 const CHANGE_LIMIT: Duration = Duration::from_secs(20);
-/// How long `_stop` waits for the leader before it falls back to the note.
+/// How long `_stop` waits for the leader before it falls back to the cached sync state.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
-/// How often a note is compared with the last report while the leader sends no new one.
+/// How often the cached sync state is compared with the last report while the leader sends no new one.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// The pause before a note that could not be committed is tried again.
+/// The pause before a sync state that could not be committed is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Returns the replication entry of an index and its note, if it has one.
+/// Returns the replication entry of an index and its cached sync state, if it has one.
 fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEntry, NotedPart)> {
     let entry = state.replications.get(index)?;
     Some((&**entry, state.last_sync_report(index)?))
@@ -38,7 +38,8 @@ fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEnt
 pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
     let mut told = told;
     loop {
-        let (latest, known) = (*told.borrow_and_update(), noted(&cluster.state(), index).map(|(_, noted)| noted));
+        let latest = *told.borrow_and_update();
+        let known = noted(&cluster.state(), index).map(|(_, noted)| noted);
         if let Some(noted) = latest.filter(|latest| *latest != known) {
             let note = command(SynchronousCommand::Note(NotePart { index: index.to_owned(), epoch, noted }));
             if let Err(error) = cluster.submit(&Context::background(ACTION), note).await {
@@ -47,6 +48,7 @@ pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64,
                 continue;
             }
         }
+
         // A former primary may commit an older report late, as when its disk was stalled.
         let is_overwritten = || {
             let state = cluster.state();
@@ -64,7 +66,7 @@ pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64,
     }
 }
 
-/// Drops the note of an index whose leader index is gone, since nothing waits for it any more.
+/// Drops the cached sync state of an index whose leader index is gone, since nothing waits for it any more.
 #[tandem_common::boxed]
 pub(crate) async fn drop_note(cluster: &ClusterService, index: &str, epoch: u64) {
     if noted(&cluster.state(), index).is_none() {
@@ -122,7 +124,8 @@ pub(crate) fn check_promote(state: &ClusterState, index: &str) -> Result<()> {
     Ok(())
 }
 
-/// Asks the leader to stop waiting for a copy that will be replaced. The note is committed first, so the copy cannot be promoted meanwhile.
+/// Asks the leader to stop waiting for a copy that will be replaced. The cached sync state is changed first, so the copy cannot be promoted
+/// meanwhile.
 ///
 /// # Errors
 /// The leader does not agree.

@@ -1,5 +1,4 @@
-//! Keeps a follower on a full disk from joining. A shard that lacks nothing would become complete,
-//! and then confirm no write.
+//! Keeps a follower on a full disk from joining. A shard that lacks nothing would count as in sync, and then confirm no write.
 
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;

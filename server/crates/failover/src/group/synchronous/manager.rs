@@ -1,4 +1,4 @@
-//! The loop on the cluster manager that reconciles the state (the "part") of each synchronous follower with the settings, the rules and the
+//! The loop on the cluster manager that reconciles the sync state of each synchronous follower with the settings, the rules and the
 //! reports of the primaries.
 
 use super::decide::Case;
@@ -22,7 +22,7 @@ const IDLE_PAUSE: Duration = Duration::from_secs(2);
 /// The maximum number of changes in one command.
 const CHANGES_MAX: usize = 256;
 
-/// When this node first saw each part in the `Awaited` state, by the part's epoch.
+/// When this node first saw each sync state as `Awaited`, by the epoch of that state.
 type AwaitedSince = BTreeMap<u64, Instant>;
 
 /// What a round has found. It says when the next one is needed, which visits every index.
@@ -32,7 +32,7 @@ enum Found {
     Nothing,
     /// Nothing to do until the cluster state changes, or a write waits. The activity of the cluster before the round, if that is known.
     NoStalls(Option<u64>),
-    /// Parts that change or depend on reports.
+    /// Sync states that change or depend on reports.
     Work,
 }
 
@@ -40,7 +40,8 @@ enum Found {
 pub fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("synchronous-followers", async move {
-        let (mut states, mut awaited) = (owned.cluster.watch(), AwaitedSince::new());
+        let mut states = owned.cluster.watch();
+        let mut awaited = AwaitedSince::new();
         let mut last: Option<(u64, Found)> = None;
         loop {
             let state = states.borrow_and_update().clone();
@@ -75,13 +76,13 @@ async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: F
     })
 }
 
-/// Returns the current and the desired state of the part `key`.
+/// Returns the current and the desired sync state of the follower `key`.
 pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a str, wanted: Option<FollowerIndex>) -> Case<'a> {
     let part = state.synchronous.part(&index.uuid, key);
     Case { key, part, wanted, alone_after: state.alone_after(index, key), shards: index.shards.len() }
 }
 
-/// Takes one step for every part. `activity` is that of the cluster just before.
+/// Takes one step for every sync state. `activity` is that of the cluster just before.
 #[tandem_common::boxed]
 async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u64>, awaited: &mut AwaitedSince) -> Result<Found> {
     let context = Context::background(ACTION);
@@ -89,6 +90,7 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         services.cluster.submit(&context, command(SynchronousCommand::Prune)).await?;
         return Ok(Found::Work);
     }
+
     let mut parts: Vec<(&IndexMetadata, String, Option<FollowerIndex>)> = Vec::new();
     let mut goals: BTreeMap<IndexUuid, Goal> = BTreeMap::new();
     for index in state.indices.values() {
@@ -102,21 +104,25 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
             parts.push((&**index, key, wanted));
         }
     }
+
     let goals: Vec<(IndexUuid, Goal)> = goals.into_iter().collect();
     let reports = reports(services, &context, state, &goals).await;
+
     let mut changes = Vec::new();
     let mut before = std::mem::take(awaited);
-    // One index may be alone while the follower is there. It is away if it has not confirmed the metadata either.
+    // One index may fall back to asynchronous replication while the follower is up. The follower counts as down only if it has not
+    // confirmed the metadata either.
     let away = state.groups.values().filter(|group| group.awaited_metadata().is_some_and(|part| !part.is_awaited()));
     let waited: BTreeMap<&String, Waited> = away.map(|group| (&group.name, state.waited_for_follower(group))).collect();
     for (index, key, wanted) in parts {
         let mut case = case(state, index, &key, wanted);
-        // A follower that is catching up keeps all its time to become complete.
+        // A follower that is catching up keeps all its time to get in sync.
         let is_complete = case.part.is_some_and(|part| part.state == PartState::Complete);
         let group = state.group_of_leader(index).filter(|group| is_complete && group.peer.uuid == key);
         if let Some(waited) = group.and_then(|group| waited.get(&group.name)) {
             case.alone_after = case.alone_after.map(|limit| waited.shorten(limit));
         }
+
         let mut awaited_for = Duration::ZERO;
         if let Some(part) = case.part.filter(|part| part.state == PartState::Awaited) {
             let since = before.remove(&part.epoch).unwrap_or_else(clock::now);
@@ -125,11 +131,13 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         }
         changes.extend(case.change(&index.uuid, reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for));
     }
+
     together::amend(state, &mut changes, clock::wall_millis());
     for some in changes.chunks(CHANGES_MAX) {
         some.iter().for_each(|change| log(state, change));
         services.cluster.submit(&context, command(SynchronousCommand::SetFollowerParts(some.to_vec()))).await?;
     }
+
     if !changes.is_empty() {
         return Ok(Found::Work);
     }

@@ -1,8 +1,8 @@
-//! Synchronous followers: which followers the writes of an index wait for. The state of one such follower is called its part.
+//! Synchronous followers: which followers the writes of an index wait for. A `FollowerPart` is the sync state of one such follower.
 //!
 //! On the leader, the cluster manager (`manager`) collects reports from the primaries (`requests`), makes decisions (`decide`) and commits
-//! them. The write path reads only the committed state. A follower records its own part, and asks the leader before it stops replication or
-//! replaces its copy (`follower`, served by `serve`).
+//! them. The write path reads only the committed state. A follower caches its own sync state, and asks the leader before it stops
+//! replication or replaces its copy (`follower`, served by `serve`).
 
 mod decide;
 mod follower;

@@ -1,4 +1,5 @@
-//! Proves that a follower which was started from a copy of its data has caught up. Its parts are `complete` by what its original confirmed.
+//! Proves that a follower which was started from a copy of its data has caught up. Its sync states say `complete` only because of what the
+//! original confirmed.
 
 use super::ACTION;
 use super::requests::{Goal, ShardReport, reports};
@@ -9,18 +10,19 @@ use tandem_common::{Context, IndexUuid, SeqNo};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 
-/// How often the shards that are not level yet are asked, before the caller has to begin again.
+/// How often the shards that have not caught up yet are asked, before the caller has to begin again.
 const ROUNDS_MAX: usize = 50;
 const ROUND_PAUSE: Duration = Duration::from_millis(100);
 
 /// Whether the follower of a group has all that `state` and the primaries have. In `state`, only its present incarnation may confirm, so a
-/// shard that is level once stays complete.
+/// shard that has caught up once stays in sync.
 #[tandem_common::boxed]
 pub(crate) async fn has_caught_up(services: &CcrServices, state: &ClusterState, group: &str) -> bool {
     let Some(group) = state.groups.get(group) else { return false };
     if group.awaited_metadata().is_some_and(|part| !part.has_confirmed(part.last_change())) {
         return false;
     }
+
     let members = state.members_of(group);
     let written = members.iter().filter(|index| !state.is_unwritten(group, index));
     // Each shard has to reach the end that it reported first. Later writes wait for this incarnation, and may never pause.
@@ -31,6 +33,7 @@ pub(crate) async fn has_caught_up(services: &CcrServices, state: &ClusterState, 
         let level = || report.links.iter().filter(|link| link.is_connected && link.has_answered && link.confirmed >= target);
         parts.any(|(_, part)| level().any(|link| link.follower.is(&part.follower)))
     };
+
     for _ in 0..ROUNDS_MAX {
         let mut goals: Vec<(IndexUuid, Goal)> = open.keys().map(|(uuid, _)| (uuid.clone(), Goal::Answer)).collect();
         goals.dedup();
@@ -41,6 +44,7 @@ pub(crate) async fn has_caught_up(services: &CcrServices, state: &ClusterState, 
                 open.remove(&shard);
             }
         }
+
         // The caller begins again with the newer state.
         let now = services.cluster.state();
         if open.is_empty() || now.synchronous != state.synchronous || now.leads.record(&group.name) != state.leads.record(&group.name) {

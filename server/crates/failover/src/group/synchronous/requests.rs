@@ -56,7 +56,7 @@ pub enum Goal {
     Stalls,
     /// All primaries report immediately.
     Look,
-    /// The primaries first wait for incomplete followers to catch up.
+    /// The primaries first wait for out-of-sync followers to catch up.
     CatchUp,
     /// The primaries also wait for a new message from each follower.
     Answer,
@@ -70,7 +70,7 @@ pub struct ShardReport {
     /// The end of the translog when the report was begun.
     pub(super) max_seq_no: SeqNo,
     pub(super) links: Vec<LinkReport>,
-    /// By the key of a part: for how long a write has been unconfirmed.
+    /// By the key of a sync state: for how long a write has been unconfirmed.
     pub(super) stalls: BTreeMap<String, Duration>,
     pub(super) waits: WaitStats,
 }
@@ -100,8 +100,10 @@ pub(super) async fn reports(services: &CcrServices, context: &Context, state: &C
             }
         }
     }
+
     let asked = by_node.iter().map(|(node, goals)| ask(services, context, node, GetReports(state.version, goals.clone()), STATS_TIMEOUT));
     let responses = tandem_common::join_all(asked).await;
+
     let mut found = Reports::new();
     for (node, response) in by_node.into_keys().zip(responses) {
         let Ok(reports) = response else { continue };
@@ -118,6 +120,7 @@ async fn local_reports(services: &CcrServices, version: u64, goals: &[(IndexUuid
     let context = Context::with_timeout(Subject::Node, super::ACTION, CATCH_UP_WAIT);
     let applied = services.cluster.wait_for(&context, |state| (state.version >= version).then_some(())).await;
     applied.ok_or_else(|| Error::Timeout { reason: format!("version [{version}] of the cluster state has not arrived") })?;
+
     let state = services.cluster.state();
     let mut running = Vec::new();
     for (uuid, goal) in goals {
@@ -126,6 +129,8 @@ async fn local_reports(services: &CcrServices, version: u64, goals: &[(IndexUuid
         }
     }
     let mut reports: Vec<ShardReport> = tandem_common::join_all(running).await.into_iter().flatten().collect();
+
+    // The follower is not to blame for time during which this node's own disk failed.
     if reports.iter().any(|report| !report.stalls.is_empty()) {
         let longest = stalls::since_own_fault(services).await;
         reports.iter_mut().flat_map(|report| report.stalls.values_mut()).for_each(|stall| *stall = longest.min(*stall));
@@ -142,7 +147,10 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
     if index.shards.get(number as usize)?.primary_term != primary_term {
         return None;
     }
-    let (followers, max_seq_no, began) = (services.history.confirmations.of(&shard), shard.max_seq_no(), clock::now());
+
+    let followers = services.history.confirmations.of(&shard);
+    let max_seq_no = shard.max_seq_no();
+    let began = clock::now();
     let mut links = followers.watch();
     if goal >= Goal::CatchUp {
         if shard.confirmed_checkpoint() < max_seq_no {
@@ -159,6 +167,7 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
         let limit = if goal == Goal::Answer { ANSWER_WAIT } else { CATCH_UP_WAIT };
         clock::timeout(limit, links.wait_for(|links| !links.iter().any(is_late))).await;
     }
+
     let links = links.borrow().clone();
     let stalls = state
         .synchronous
@@ -169,6 +178,7 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
     for (key, stall) in &mut stalls {
         *stall = stalls::after_shutdown(services, state, index, key, &links).unwrap_or_default().max(*stall);
     }
+
     let link = |link: Link| LinkReport {
         has_answered: link.heard > began,
         confirmed: link.confirmed,

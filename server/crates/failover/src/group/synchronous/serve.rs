@@ -1,4 +1,4 @@
-//! On the leader: serves the requests of follower clusters to read or change their synchronous state (their "part").
+//! On the leader: serves the requests of follower clusters to read or change their sync state.
 
 use super::command;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use tandem_state::{ClusterState, FollowRule};
 const RULE_BYTES_MAX: usize = 8 << 10;
 /// How long the deletion of a rule waits for its indices to be released. Paused followers do not answer, and are not released.
 const RELEASE_WAIT: Duration = Duration::from_secs(3);
-/// The maximum attempts to stop waiting for a copy, if the cluster manager changes the same part concurrently.
+/// The maximum attempts to stop waiting for a copy, if the cluster manager changes the same sync state concurrently.
 const ATTEMPTS_MAX: usize = 8;
 
 /// Checks that the follower of a group may make writes wait, if it asks to.
@@ -42,7 +42,7 @@ fn require_may_hold(state: &ClusterState, uuid: &str, name: &str) -> Result<()> 
     Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{MAY_HOLD_WRITES}] of its leader") })
 }
 
-/// Makes the change that a follower asks for, if any, and returns the part of its index.
+/// Makes the change that a follower asks for, if any, and returns the sync state of its index.
 ///
 /// # Errors
 /// The follower lacks a permission, or the change is not committed.
@@ -56,11 +56,13 @@ pub async fn answer_follower(
     let Subject::RemoteCluster { uuid, name } = &context.subject else {
         return Err(Error::illegal_argument("only a follower cluster can confirm synchronous writes"));
     };
-    let (cluster_uuid, cluster_name) = (uuid.clone(), name.clone());
-    // A request about the cluster's own part needs no role: a follower must be able to leave after its role is revoked.
+    let cluster_uuid = uuid.clone();
+    let cluster_name = name.clone();
+    // A request about the cluster's own sync state needs no role: a follower must be able to leave after its role is revoked.
     let caller = Follower::of(&services.access, context, &index.role, &[])?;
     let follower = FollowerIndex { cluster_uuid, cluster_name, index: String::new(), index_uuid: request.follower_index_uuid };
     let leader = IndexUuid(index.index_uuid);
+
     match request.change {
         Some(Change::PutRule(rule)) => {
             let rule = checked(rule)?;
@@ -90,7 +92,8 @@ fn checked(rule: wire::FollowerRule) -> Result<FollowRule> {
     Ok(FollowRule { name, pattern, excludes, follower_pattern, ..FollowRule::default() })
 }
 
-/// Removes a rule, and gives the cluster manager time to remove its parts, so that the follower can stop its indices right afterwards.
+/// Removes a rule, and gives the cluster manager time to remove its sync states, so that the follower can stop its indices right
+/// afterwards.
 #[tandem_common::boxed]
 async fn delete_rule(cluster: &ClusterService, context: &Context, cluster_uuid: &str, name: &str) -> Result<()> {
     let key = SynchronousRule::key_of(cluster_uuid, name);
@@ -114,7 +117,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
         let Some(index) = state.index_by_uuid(leader) else { return Ok(()) };
         let changes = ended_waits(&state, leader, follower);
         if changes.is_empty() {
-            // The synchronous follower may be another index of that cluster, and an heir needs no copy of an unwritten index.
+            // The synchronous follower may be another index of that cluster, and an in-sync standby needs no copy of an unwritten index.
             let group = state.group_of_leader(index).filter(|group| group.peer.uuid == follower.cluster_uuid);
             if state.is_follower_complete(index, &follower.cluster_uuid) || group.is_some_and(|group| state.is_unwritten(group, index)) {
                 return Ok(());

@@ -38,10 +38,12 @@ pub async fn update(
     if !changes(&update, SYNCHRONOUS_FOLLOWERS.key) && !changes(&update, ALONE_AFTER.key) {
         return put_settings::commit(services, context, update).await;
     }
+
     let state = services.cluster.read_index(context).await?;
     let lifted = lifted_by_update(&state, &update)?;
     update.release = Some(release(services, context, &state, &lifted, accept_data_loss).await?);
     let acknowledged = put_settings::commit(services, context, update.clone()).await?;
+
     let removals = removals(&state, &services.cluster.state(), &update);
     if removals.is_empty() {
         Ok(acknowledged)
@@ -70,6 +72,7 @@ pub(crate) async fn release_group(
 ) -> Result<FenceRelease> {
     let state = services.cluster.state();
     let mut fences = state.fences_lifted_in(&change.preview(&state)?);
+
     // The limit also holds for changes of metadata. An index with a setting of its own shows as well as any whether the follower follows.
     if fences.is_empty() {
         for index in state.members_of(group) {
@@ -80,6 +83,7 @@ pub(crate) async fn release_group(
             }
         }
     }
+
     if fences.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited()) && !accept_data_loss {
         return Err(Error::illegal_argument(format!(
             "replication group [{}] has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
@@ -87,6 +91,7 @@ pub(crate) async fn release_group(
             group.name, group.peer.name
         )));
     }
+
     release(services, context, &state, &fences, accept_data_loss).await
 }
 
@@ -105,10 +110,12 @@ async fn release(
         }
         return Ok(FenceRelease::DataLossAccepted);
     }
+
     let in_sync = fences.iter().filter(|(fence, _)| fence.kind == FenceKind::InSyncFollower);
     let mut goals: Vec<(IndexUuid, Goal)> = in_sync.map(|(fence, _)| (fence.index.clone(), Goal::Answer)).collect();
     goals.dedup();
     let reports = reports(services, context, state, &goals).await;
+
     for (fence, index) in fences {
         let case = case(state, index, &fence.cluster, None);
         let reports = reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
+//! Reports the sync state of synchronous followers, on the leader and on the follower.
 
 use super::requests::{Goal, reports};
 use crate::peers;
@@ -20,7 +20,7 @@ use tandem_state::{ClusterState, IndexMetadata};
 pub struct PartStatus {
     /// The name or UUID by which the follower cluster is configured.
     pub key: String,
-    /// The part.
+    /// The sync state.
     pub part: FollowerPart,
     /// `alone_after` of the index or of its group; `None` for a strict index.
     pub alone_after: Option<Duration>,
@@ -33,13 +33,13 @@ pub struct PartStatus {
 }
 
 impl PartStatus {
-    /// Whether this part applies to a follower index. Until it is bound to one index, it applies to every index in its cluster.
+    /// Whether this sync state applies to a follower index. Until it is bound to one index, it applies to every index in its cluster.
     pub fn is_of(&self, follower: &FollowerIndex) -> bool {
         if self.part.state.holds_writes() { self.part.follower.is(follower) } else { follower.is_in(&self.key) }
     }
 }
 
-/// Returns the parts of those indices that have any.
+/// Returns the sync states of those indices that have any.
 #[tandem_common::boxed]
 pub(crate) async fn parts(
     services: &CcrServices,
@@ -50,6 +50,7 @@ pub(crate) async fn parts(
     let goals: Vec<(IndexUuid, Goal)> =
         indices.iter().filter(|index| state.synchronous.has_parts(&index.uuid)).map(|index| (index.uuid.clone(), Goal::Look)).collect();
     let reports = reports(services, context, &state, &goals).await;
+
     let mut found: BTreeMap<IndexUuid, Vec<PartStatus>> = BTreeMap::new();
     for index in indices {
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
@@ -71,7 +72,7 @@ pub(crate) async fn parts(
     found
 }
 
-/// Returns the part of a follower index as of its last contact with the leader, if it has one.
+/// Returns the sync state of a follower index as of its last contact with the leader, if it has one.
 pub(crate) fn noted_state(state: &ClusterState, index: &str) -> Option<SynchronousState> {
     state.cached_sync(index).map(|sync| SynchronousState::new(sync.state.shown(), Some(sync.since_millis)))
 }
@@ -80,7 +81,8 @@ pub(crate) fn noted_state(state: &ClusterState, index: &str) -> Option<Synchrono
 #[tandem_common::boxed]
 pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<SynchronousStatus> {
     let state = services.cluster.state();
-    let (noted, index) = (noted_state(&state, index)?, state.indices.get(index)?);
+    let noted = noted_state(&state, index)?;
+    let index = state.indices.get(index)?;
     let stats = primary_stats(services, context, &state, vec![index.uuid.clone()]).await;
     let confirmed = |shard| Some((shard, stats.get(&(index.uuid.clone(), shard))?.stats.confirmed()));
     Some(SynchronousStatus { noted, confirmed: (0..index.number_of_shards()).filter_map(confirmed).collect() })

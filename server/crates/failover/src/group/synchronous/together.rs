@@ -1,4 +1,4 @@
-//! Makes the indices that inherit `alone_after` from their group fall back together, and return together. Pure.
+//! Makes the indices that inherit `alone_after` from their group fall back to asynchronous replication together, and return together. Pure.
 //!
 //! Otherwise a client would wait for a lost standby once for each index.
 
@@ -31,10 +31,13 @@ pub(super) fn amend(state: &ClusterState, changes: &mut Vec<SetFollowerPart>, no
             state.members_of(group).into_iter().filter(|index| inherited_limit(group, index).is_some() && state.is_replicable(index));
         let parts: BTreeMap<&IndexUuid, &FollowerPart> =
             members.filter_map(|index| Some((&index.uuid, state.synchronous.part(&index.uuid, standby)?))).collect();
+
         let part_of = |change: &SetFollowerPart| parts.get(&change.index).filter(|_| change.cluster == *standby);
         let moves = |change: &SetFollowerPart, from: PartState, to: PartState| {
             part_of(change).is_some_and(|part| part.state == from) && change.next.as_ref().is_some_and(|(next, _)| *next == to)
         };
+
+        // If one index falls back to asynchronous replication, all do.
         if changes.iter().any(|change| moves(change, PartState::Complete, PartState::Alone)) {
             changes.retain(|change| part_of(change).is_none());
             changes.extend(parts.iter().filter(|(_, part)| part.state.holds_writes()).map(|(index, part)| SetFollowerPart {
@@ -46,6 +49,8 @@ pub(super) fn amend(state: &ClusterState, changes: &mut Vec<SetFollowerPart>, no
             }));
             continue;
         }
+
+        // An index that has caught up waits for the others for a bounded time.
         let returns = |change: &SetFollowerPart| moves(change, PartState::Alone, PartState::Awaited);
         let returning: BTreeSet<&IndexUuid> = changes.iter().filter(|change| returns(change)).map(|change| &change.index).collect();
         if parts.iter().any(|(index, part)| part.state == PartState::Alone && !returning.contains(index)) {
