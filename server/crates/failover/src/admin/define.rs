@@ -76,7 +76,8 @@ enum Extent {
 
 #[tandem_common::boxed]
 async fn define(services: &CcrServices, context: &Context, request: GroupRequest, extent: Extent) -> Result<Joined> {
-    let (keeps_failover, keeps_alone_after) = (request.keeps_failover, request.keeps_alone_after);
+    let keeps_failover = request.keeps_failover;
+    let keeps_alone_after = request.keeps_alone_after;
     let lifts_read_only = request.lifts_read_only;
     let mut group = checked(request)?;
     let state = services.cluster.state();
@@ -84,6 +85,7 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     if let Some(before) = before {
         require_whole(services, context, &state, before, roles::START)?;
     }
+
     overrides::refuse_files(&group.rule.settings)?;
     let source = services.source(&group.rule.leader_alias);
     check_options(source, &group.options)?;
@@ -94,6 +96,7 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     group.rule = Arc::new(rule);
     standby::check_request(services, context, &group)?;
     state.check_room_for(&group)?;
+
     if !source.takes_part_in_groups() {
         if extent == Extent::Checks {
             return Ok(Joined::default());
@@ -103,9 +106,14 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         let put = PutGroup { group, replaces: before.map(|before| before.epoch), ..PutGroup::default() };
         return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
     }
-    let wish = Some(std::mem::take(&mut group.options.alone_after)).filter(|_| !keeps_alone_after);
+
+    let alone_after = std::mem::take(&mut group.options.alone_after);
+    let requested = if keeps_alone_after { None } else { Some(alone_after) };
+
+    // The leader only checks the group now. It is announced there once it is stored here.
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
+
     if group.options.forward_requests && state.feature_level.min(leader.leader_level) < feature_level::FORWARDED_REQUESTS {
         return Err(Error::illegal_argument("[forward_requests] cannot be used until all nodes of both clusters are upgraded"));
     }
@@ -115,15 +123,18 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     if group.options.refuse_writes_if_replaced && state.feature_level.min(leader.leader_level) < feature_level::REPLACED_LEADERS {
         return Err(Error::illegal_argument("[refuse_writes_if_replaced] cannot be used until all nodes of both clusters are upgraded"));
     }
+
     if extent == Extent::Whole {
-        group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
+        group.options.alone_after = alone_after::of_definition(services, &state, &group, requested, &leader).await?;
     }
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
+
     if !keeps_failover {
         refuse_empty_leader(services, context, &group).await?;
         election::check(services, context, &group).await?;
     }
+
     let followed = before.filter(|before| before.is_followed());
     followed.map_or(Ok(()), |followed| followed.check_change(&group))?;
     if group.options.standby {
@@ -132,6 +143,7 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
             return Err(Error::illegal_argument(format!("resume replication group [{}] before it gets the option [standby]", group.name)));
         }
     }
+
     let mut replaced = Vec::new();
     let has_other_connection = followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
     if followed
@@ -155,9 +167,11 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         }
         put.metadata = Some(Box::new(plan.command));
     }
+
     if extent == Extent::Checks {
         return Ok(Joined::default());
     }
+
     let resynced = put.resynced().cloned().collect();
     if lifts_read_only && state.feature_level >= feature_level::PAIR_OPERATIONS {
         let stored = submit(services, context, GroupCommand::Put(PutGroup { lifts_read_only, ..put })).await?;
@@ -168,12 +182,14 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     } else {
         publish(services, context, GroupCommand::Put(put)).await?;
     }
+
     standby::log_replaced(&group, &replaced);
     let after = services.cluster.state();
     let retired = after.retired_indices().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
     let retired = retired.map(|(_, retired)| retired.index.clone()).collect();
     group.metadata_serial = after.groups.get(&group.name).map_or(0, |stored| stored.metadata_serial);
     log::info!(group = group.name, leader = group.peer.name, "a replication group is stored");
+
     tell(services, context, &group, Purpose::Announce).await?;
     if !keeps_failover {
         election::configure(services, context, &group.name, group.options.failover.clone()).await?;
@@ -199,6 +215,7 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     if rule.name.is_empty() || rule.name.contains(char::is_control) {
         return Err(Error::invalid_request("the name of a group must not be empty or contain control characters"));
     }
+
     if !options.apply_delay.is_zero() && !(DELAY_MIN..=DELAY_MAX).contains(&options.apply_delay) {
         return Err(Error::invalid_request("apply_delay must be [0s], or between [1s] and [30d]"));
     }
@@ -220,6 +237,7 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
             "refuse_writes_if_replaced needs [forward_requests]: only the clusters of a pair watch each other",
         ));
     }
+
     standby::check_options(&rule, &options)?;
     let name = rule.name.clone();
     // The leader learns from the group's options, not from its rule, that it has to wait.
@@ -227,7 +245,7 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     Ok(Group::new(name, rule, options))
 }
 
-/// Refuses the options that need the cooperation of a leader that takes no part in groups.
+/// Refuses the options that need the cooperation of a leader that does not support groups.
 fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
     let GroupOptions {
         apply_delay,
@@ -259,7 +277,8 @@ fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
 
 /// Refuses to follow a cluster that is behind this one in the group's history of promotions. Pure.
 fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentResponse) -> Result<()> {
-    let (name, other) = (&group.name, &leader.cluster_name);
+    let name = &group.name;
+    let other = &leader.cluster_name;
     if leader.follows_caller {
         return Err(Error::illegal_argument(format!(
             "cluster [{other}] follows replication group [{name}] of this cluster; promote it there first"
@@ -286,7 +305,8 @@ async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: 
     if listed.iter().any(|index| wanted.covers_name(&index.name)) {
         return Ok(());
     }
-    let (name, there) = (&wanted.name, &wanted.peer.name);
+    let name = &wanted.name;
+    let there = &wanted.peer.name;
     Err(Error::illegal_argument(format!(
         "cluster [{there}] is not the one that replication group [{name}] has followed, and has none of its indices. If it was rebuilt, \
          promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there"
@@ -305,6 +325,7 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
     require_whole(services, context, &state, group, UPDATE)?;
     resolve::refuse_read_only(&state)?;
     state.check_group_deletable(group)?;
+
     let deletion =
         GroupCommand::Delete(DeleteGroup { group: name.to_owned(), release: accept_data_loss.then_some(FenceRelease::DataLossAccepted) });
     if group.options.synchronous && accept_data_loss {
@@ -319,6 +340,7 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
             group.peer.name
         )));
     }
+
     submit(services, context, deletion).await?;
     if group.is_followed()
         && !matches!(clock::timeout(WITHDRAW_LIMIT, tell(services, context, group, Purpose::Withdraw)).await, Some(Ok(_)))

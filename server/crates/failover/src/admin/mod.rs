@@ -1,4 +1,4 @@
-//! The requests about a group that need both its members ([`crate::group`]) and its lead ([`crate::election`]).
+//! The requests about a group that need both its members ([`crate::group`]) and its leader election ([`crate::election`]).
 
 mod define;
 pub(crate) mod prerequisites;

@@ -36,8 +36,11 @@ pub async fn missing(services: &CcrServices, context: &Context, request: GroupRe
 
 #[tandem_common::boxed]
 async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> {
-    let (state, alias, mut missing) = (services.cluster.state(), &group.rule.leader_alias, Vec::new());
+    let state = services.cluster.state();
+    let alias = &group.rule.leader_alias;
+    let mut missing = Vec::new();
     let mut wanted = Wanted { options: group.options.clone(), witness: None };
+
     let witnesses = group.options.failover.as_ref().map(|failover| failover.witnesses.as_slice()).unwrap_or_default();
     for alias in witnesses {
         match reach(services, alias).await {
@@ -48,11 +51,13 @@ async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> 
             Err(error) => missing.push(format!("[{}] does not reach the witness [{alias}]: {error}", state.cluster_name)),
         }
     }
+
     // Only with failover does the leader follow this cluster without anybody being asked.
     let way_back = match group.options.failover {
         Some(_) => group.options.clone(),
         None => GroupOptions { standby: group.options.standby, ..GroupOptions::default() },
     };
+
     match reach(services, alias).await {
         Ok((leader, level)) => {
             if way_back != GroupOptions::default() {
@@ -88,10 +93,12 @@ async fn reach(services: &CcrServices, alias: &str) -> Result<(Peer, u32)> {
 pub(crate) async fn missing_on_leader(services: &CcrServices, context: &Context, caller: &Peer, wanted: &Wanted) -> Result<Vec<String>> {
     Follower::of(&services.access, context, "", &[])?.require_listing()?;
     let state = services.cluster.state();
-    let (here, mut missing) = (&state.cluster_name, lacks_for(services, caller, &wanted.options));
+    let here = &state.cluster_name;
+    let mut missing = lacks_for(services, caller, &wanted.options);
     if wanted.options.failover.is_none() && !wanted.options.forward_requests {
         return Ok(missing);
     }
+
     let is_connected = reaches(services, caller).await;
     if !is_connected {
         missing.push(format!("[{here}] has no connection that reaches [{}]", caller.name));

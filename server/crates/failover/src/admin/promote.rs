@@ -1,4 +1,4 @@
-//! Promotes a group by hand. If it has failover, the lead is won first.
+//! Promotes a group by hand. If it has failover, this cluster first has to win the leadership.
 
 use crate::election;
 use crate::group::late_writes;
@@ -18,6 +18,7 @@ use tandem_protection::data_loss;
 pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
     let state = services.cluster.state();
     check(services, context, &state, name, &request)?;
+
     // Asked first, because the voters do not judge a cluster that is being promoted by hand.
     let status = election::status(services, context, name).await;
     let group = state.followed_group(name)?;
@@ -28,6 +29,7 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
         prepare(services, context, &state, name, &request).await?;
         claim = election::claim(services, context, name, &request).await?;
     }
+
     // The election may have brought a newer record. A switchover has taken every write before.
     let is_listed = services
         .cluster
@@ -35,11 +37,13 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
         .candidacy(name)
         .is_some_and(|candidacy| candidacy.record().in_sync.contains(candidacy.me) && !candidacy.lead.is_forced);
     let has_all = request.takes_up_claim || (is_listed && status.as_ref().is_some_and(|status| status.is_in_sync));
+
     let late_writes = (!has_all).then(|| late_writes::of_group(&state, group));
     let mut promoted = drain_and_open(services, context, name, &request, late_writes).await?;
     if let Some(claim) = claim {
         election::confirm(claim, name).await?;
     }
+
     // The leader may be gone by the time that a dry run is carried out.
     let warn = if request.dry_run { Promoted::put_in_doubt } else { Promoted::doubt_last_contact };
     for one in &mut promoted.indices {

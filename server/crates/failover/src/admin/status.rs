@@ -1,4 +1,4 @@
-//! The status of a group, from its members, its consistent points and its lead.
+//! The status of a group, from its members, its consistent points and its leader election.
 
 use crate::election::LeadStatus;
 use crate::group::progress::{age, progress};
@@ -53,13 +53,16 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
         // A failed start has an entry and no index.
         members = services.cluster.state().followers_of(&group).into_iter().map(|(name, _)| name.clone()).collect();
     }
+
     let (indices, mut all, mut seen, delay) = tokio::join!(
         of_each(services, context, members),
         progress(services),
         readiness::observe_peer(services, context, &group),
         delay::status(services, context, &group),
     );
-    let (indices, mut progress) = (indices?, all.remove(name).unwrap_or_default());
+
+    let indices = indices?;
+    let mut progress = all.remove(name).unwrap_or_default();
     progress.age = age(&group, Some(&progress));
     progress.not_followed.retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
     progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
@@ -67,6 +70,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
         .not_followed
         .extend(group.follow_errors().iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
     progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
+
     let retired = tandem_following::retired::list(services, context, Some(name)).await;
     let awaits_point = group.points.common.is_none() && leader_takes_part(services, &group);
     let task = if !progress.not_followed.is_empty() {
@@ -76,6 +80,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     } else {
         Progress::Steady
     };
+
     seen.streams = indices.iter().map(|(name, status)| (name.clone(), stream::from_status(status))).collect();
     let assessment = assess(&services.cluster.state(), &group, &seen);
     let status = assessment.activity(&group, task);

@@ -19,7 +19,7 @@ use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, Inde
 pub(super) type Pinned = BTreeMap<ShardKey, (NodeId, SeqNo)>;
 
 /// Returns why a member cannot be in a branch, as the rest of a sentence.
-fn obstacle(group: &Group, index: &IndexMetadata, entry: &ReplicationEntry) -> Option<String> {
+fn blocker(group: &Group, index: &IndexMetadata, entry: &ReplicationEntry) -> Option<String> {
     if index.state == IndexState::Close {
         Some("is closed".to_owned())
     } else if !entry.is_running() && !group.is_paused() {
@@ -35,10 +35,11 @@ fn obstacle(group: &Group, index: &IndexMetadata, entry: &ReplicationEntry) -> O
 pub(super) fn sources<'a>(state: &'a ClusterState, group: &Group) -> Vec<(&'a IndexMetadata, &'a ReplicationEntry)> {
     let members = state.followers_of(group).into_iter().filter(|(name, _)| !holds_saved_objects(name) && !is_staged(name));
     let members = members.filter_map(|(_, entry)| Some((&**state.index_by_uuid(&entry.follower_uuid)?, &**entry)));
-    members.filter(|(index, entry)| obstacle(group, index, entry).is_none()).collect()
+    members.filter(|(index, entry)| blocker(group, index, entry).is_none()).collect()
 }
 
-/// Returns the branch of a consistent point, without its op term. If `is_patient`, an index that is still to be copied is an error, and not left out.
+/// Returns the branch of a consistent point, without its op term. If `is_patient`, an index that is still to be copied is an error, and not
+/// left out.
 pub(super) fn plan(
     state: &ClusterState,
     rehearsal: &Rehearsal,
@@ -51,7 +52,9 @@ pub(super) fn plan(
     if let Some(replacement) = group.replacements.values().next() {
         return Err(wait(&replacement.index, "replaces another index, and is being copied"));
     }
-    let (mut contents, mut indices) = (Contents { point_millis: point.at_millis, ..Contents::default() }, Vec::new());
+
+    let mut contents = Contents { point_millis: point.at_millis, ..Contents::default() };
+    let mut indices = Vec::new();
     let mut taken = BTreeSet::new();
     for (index, entry) in sources(state, group) {
         let Some(position) = point.indices.get(&entry.leader_uuid).filter(|at| at.checkpoints.len() == index.shards.len()) else {
@@ -61,6 +64,7 @@ pub(super) fn plan(
         if !group.may_hold_back() && entry.taken_over.aliases != position.versions.aliases {
             return Err(wait(&index.name, "has other aliases than at the moment"));
         }
+
         let mut shards = Vec::new();
         for (number, seq_no) in (0u32..).zip(&position.checkpoints) {
             let (node, checkpoint) = pinned.get(&(index.uuid.clone(), number)).ok_or_else(|| wait(&index.name, "has just been copied"))?;
@@ -73,6 +77,7 @@ pub(super) fn plan(
         indices.push(describe(rehearsal, index, position, shards)?);
         taken.insert(&entry.leader_uuid);
     }
+
     for (leader, position) in
         point.indices.iter().filter(|(leader, at)| !taken.contains(leader) && !holds_saved_objects(&at.name) && !is_staged(&at.name))
     {
@@ -83,6 +88,7 @@ pub(super) fn plan(
         }
         contents.leave_out(&name, why.as_deref().unwrap_or("has no complete copy"));
     }
+
     contents.indices = indices.len();
     if indices.is_empty() {
         return Err(Error::ShardNotReady { reason: format!("replication group [{}] has no index to branch", group.name) });
@@ -94,21 +100,24 @@ pub(super) fn plan(
 fn why_missing(state: &ClusterState, group: &Group, name: &str, leader: &IndexUuid) -> Option<String> {
     let entry = state.replications.get(name).filter(|entry| entry.leader_uuid == *leader);
     match entry.zip(state.indices.get(name)) {
-        Some((entry, index)) if index.all_shards_have_started() && !entry.is_resyncing() => obstacle(group, index, entry),
+        Some((entry, index)) if index.all_shards_have_started() && !entry.is_resyncing() => blocker(group, index, entry),
         _ => group.follow_errors().get(name).map(|why| format!("cannot be followed: {why}")),
     }
 }
 
 fn describe(rehearsal: &Rehearsal, source: &IndexMetadata, position: &IndexPosition, shards: Vec<(NodeId, SeqNo)>) -> Result<CreateIndex> {
     let prefix = &rehearsal.terms.prefix;
-    let (name, uuid) = (prefixed(prefix, &source.name), IndexUuid::random());
+    let name = prefixed(prefix, &source.name);
+    let uuid = IndexUuid::random();
     index_names::validate(&name)?;
+
     // A replica would be a full copy.
     let dropped = [AUTO_EXPAND_REPLICAS.key, WAIT_FOR_ACTIVE_SHARDS.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key];
     let copied = source.settings.iter().filter(|(key, _)| !dropped.contains(key) && scope_of(key) != Some(SettingScope::IndexPrivate));
     let mut settings: Settings = copied.map(|(key, value)| (key.to_owned(), value.clone())).collect();
     settings.set(NUMBER_OF_REPLICAS.key, "0").set(NUMBER_OF_SHARDS.key, shards.len().to_string());
     create_index::complete(&mut settings, &name, &uuid);
+
     let mut aliases = BTreeMap::new();
     for (alias, metadata) in &source.aliases {
         let is_write_index = if position.write_aliases.contains(alias) { Some(true) } else { metadata.is_write_index };
@@ -116,6 +125,7 @@ fn describe(rehearsal: &Rehearsal, source: &IndexMetadata, position: &IndexPosit
         index_names::validate_alias(&alias)?;
         aliases.insert(alias, AliasMetadata { is_write_index, writes_when_promoted: false, ..metadata.clone() });
     }
+
     let origin = IndexOrigin::Branch { rehearsal: rehearsal.id.clone(), uuid: source.uuid.clone(), shards };
     Ok(create_index::new_index(name, uuid, settings, Default::default(), aliases, origin))
 }

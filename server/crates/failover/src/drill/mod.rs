@@ -1,6 +1,6 @@
-//! Rehearsals: a writable branch of a followed group, which ends with a report.
+//! DR drills (rehearsals): a writable branch of a followed group, which ends with a report.
 //!
-//! A request or a schedule commits the record, and the workflow in `steps` does the rest: `moment` chooses what the branch holds, `branch`
+//! A request or a schedule commits the record, and the workflow in `steps` does the rest: `point` chooses what the branch holds, `branch`
 //! describes its indices, and `observe` fills the report. The cluster state keeps the branch apart from all real indices.
 
 mod branch;
@@ -67,7 +67,8 @@ pub fn start(services: &CcrServices) {
 /// A permission is missing; the prefix is invalid or in use; the group is being rehearsed; the branch did not open.
 #[tandem_common::boxed]
 pub async fn open(services: &CcrServices, context: &Context, group: &str, request: RehearsalRequest) -> Result<Arc<Rehearsal>> {
-    let (id, terms) = (ids::random_text_id(), terms_of(services, context, group, request).await?);
+    let id = ids::random_text_id();
+    let terms = terms_of(services, context, group, request).await?;
     let waiting = context.within(terms.timeout + PUBLISH_LIMIT);
     announce(services, context, RehearsalCommand::Begin(id.clone(), group.to_owned(), terms)).await?;
     let has_settled =
@@ -89,14 +90,17 @@ pub async fn end(services: &CcrServices, context: &Context, group: &str) -> Resu
     let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] has no open drill") };
     let rehearsal = state.rehearsals.running().find(|one| one.group == group).ok_or_else(none)?;
     require(services, context, &rehearsal.terms)?;
-    let (id, observed) = (rehearsal.id.clone(), observe::observe(services, rehearsal).await);
-    let (ending, detail) = (Ending::Request, "a request has ended it".to_owned());
+    let id = rehearsal.id.clone();
+    let observed = observe::observe(services, rehearsal).await;
+    let ending = Ending::Request;
+    let detail = "a request has ended it".to_owned();
     submit(services, context, RehearsalCommand::End { id: id.clone(), ending, detail, observed }).await?.rehearsals.get(&id).cloned()
 }
 
 /// Returns the rehearsals that the caller may see, newest first, and the schedules by group.
 pub fn list(services: &CcrServices, context: &Context) -> (Vec<Arc<Rehearsal>>, Vec<(String, Schedule)>) {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let rehearsals = state.rehearsals.all.iter().rev().filter(|one| is_shown(&one.terms.pattern)).cloned().collect();
     let schedules = state.rehearsals.schedules.iter().filter(|(_, schedule)| is_shown(&schedule.terms.pattern));
     (rehearsals, schedules.map(|(group, schedule)| (group.clone(), schedule.clone())).collect())
@@ -133,13 +137,15 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
     if ttl.is_zero() || ttl > TTL_MAX || timeout.is_zero() || timeout > TIMEOUT_MAX {
         return Err(Error::illegal_argument("[ttl] must be above 0 and at most 30d, and [timeout] above 0 and at most 10m"));
     }
-    let (state, (group, _)) = (services.cluster.state(), group::get(services, context, name)?);
+    let state = services.cluster.state();
+    let (group, _) = group::get(services, context, name)?;
     state.followed_group(name)?;
     if !access::may_open_branch(&services.access, context, &prefix) {
         // Whoever may read the branch reads every document of the group.
         group::require_whole(services, context, &state, &group, "indices:data/read/search")?;
         roles::require_each(services, context, "indices:admin/create", &[format!("{prefix}*")])?;
     }
+
     if !group::leader_takes_part(services, &group) {
         return Err(Error::illegal_argument(format!(
             "replication group [{name}] has no consistent points, because its leader is read over REST"
@@ -148,6 +154,7 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
     if !prefix.is_empty() && leader_uses(services, &group, &prefix).await {
         return Err(Error::illegal_argument(format!("the prefix [{prefix}] collides with an index of the leader; choose another")));
     }
+
     let user = if let Subject::User(user) = &context.subject { Some(user.name.clone()) } else { None };
     Ok(Terms { prefix, ttl, timeout, pattern: group.local_pattern(), user })
 }

@@ -17,13 +17,16 @@ const READINESS_LIMIT: Duration = Duration::from_secs(15);
 /// Returns what the record of a rehearsal has, brought up to date. The readiness is taken once.
 #[tandem_common::boxed]
 pub(super) async fn observe(services: &CcrServices, rehearsal: &Rehearsal) -> Observed {
-    let (mut observed, context) = (rehearsal.observed.clone(), Context::background(ACTION));
+    let mut observed = rehearsal.observed.clone();
+    let context = Context::background(ACTION);
     if rehearsal.phase != Phase::Open {
         return observed;
     }
+
     if observed.assessment.is_none() && services.cluster.state().followed_group(&rehearsal.group).is_ok() {
         observed.assessment = clock::timeout(READINESS_LIMIT, assess(services, &context, &rehearsal.group)).await.flatten();
     }
+
     let names: Vec<String> = services.cluster.state().branch_of(rehearsal).map(|index| index.name.clone()).collect();
     // No names would stand for all indices.
     if !names.is_empty() {

@@ -1,7 +1,7 @@
 //! Chooses the consistent point of a branch. The followers are never stopped for it.
 //!
-//! An index cannot go back, so each primary first pins a commit, and the consistent point is taken afterwards: it is then at or above all of them.
-//! Once every primary has received the consistent point, the branch can be made from its commit and the operations in between.
+//! An index cannot go back, so each primary first pins a commit, and the consistent point is taken afterwards: it is then at or above all
+//! of them. Once every primary has received the point, the branch can be made from its commit and the operations in between.
 
 use super::branch::{self, Pinned};
 use super::requests::{PinCommits, ReachPoint};
@@ -18,7 +18,7 @@ use tandem_state::groups::ConsistentPoint;
 use tandem_state::rehearsals::Rehearsal;
 use tandem_state::{ClusterState, IndexOrigin};
 
-/// The timeout for a moment of the leader.
+/// The timeout for asking the leader for a consistent point.
 const POINT_LIMIT: Duration = Duration::from_secs(3);
 /// How long a branch waits for an index that the leader has just created. After that it is left out.
 const NEWCOMER_WAIT: Duration = Duration::from_secs(5);
@@ -44,6 +44,7 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, re
             by_node.entry(node.clone()).or_default().push((index.uuid.clone(), number));
         }
     }
+
     let mut asked = Vec::new();
     for (node, shards) in &by_node {
         asked.push(ask(
@@ -54,15 +55,17 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, re
             context.remaining(),
         ));
     }
-    let (answers, mut pinned) = (join_all(asked).await, Pinned::new());
+
+    let answers = join_all(asked).await;
+    let mut pinned = Pinned::new();
     for ((node, shards), checkpoints) in by_node.iter().zip(answers) {
         pinned.extend(shards.iter().cloned().zip(checkpoints?).map(|(key, checkpoint)| (key, (node.clone(), checkpoint))));
     }
     Ok(pinned)
 }
 
-/// Returns the newest consistent point that the shards have or will get: the released one under a delay, otherwise one that the leader takes now, or
-/// the common checkpoint if it does not.
+/// Returns the newest consistent point that the shards have or will get: the released one under a delay, otherwise one that the leader
+/// takes now, or the common checkpoint if it does not.
 #[tandem_common::boxed]
 async fn current(services: &CcrServices, name: &str) -> Result<Arc<ConsistentPoint>> {
     let state = services.cluster.state();
@@ -92,7 +95,8 @@ async fn reach(services: &CcrServices, context: &Context, branch: &Branch) -> Re
         }
     }
     // The nodes give up first, so that their answers name the shard that is behind.
-    let (limit, mut asked) = (context.remaining() * 3 / 4, Vec::new());
+    let limit = context.remaining() * 3 / 4;
+    let mut asked = Vec::new();
     for (node, shards) in by_node {
         asked.push(ask(services, context, node, ReachPoint { rehearsal: branch.id.clone(), shards, limit }, context.remaining()));
     }

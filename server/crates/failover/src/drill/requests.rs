@@ -34,7 +34,8 @@ async fn pin(services: &CcrServices, context: &Context, rehearsal: &str, shards:
 
 #[tandem_common::boxed]
 async fn reach(services: &CcrServices, rehearsal: &str, shards: &[(ShardKey, SeqNo)], limit: Duration) -> Result<PrimaryTerm> {
-    let (began, mut highest) = (clock::now(), PrimaryTerm(0));
+    let began = clock::now();
+    let mut highest = PrimaryTerm(0);
     for (key, seq_no) in shards {
         let point = services.indices.branch_point(rehearsal, key)?;
         highest = highest.max(point.reach(*seq_no, limit.saturating_sub(began.elapsed())).await?);

@@ -1,4 +1,4 @@
-//! Rehearsals that begin by themselves. A time that was missed runs once, late.
+//! Scheduled DR drills. A drill whose time was missed runs once, late.
 
 use super::{ACTION, RehearsalRequest, announce, require, submit, terms_of};
 use serde_json::Value;
@@ -10,7 +10,7 @@ use tandem_following::CcrServices;
 use tandem_state::command::rehearsals::RehearsalCommand;
 use tandem_state::rehearsals::Schedule;
 
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the loop. It idles unless this node is the cluster manager.
 pub(super) fn start(services: &CcrServices) {
@@ -23,13 +23,14 @@ pub(super) fn start(services: &CcrServices) {
                     log::debug!(%error, "a scheduled drill begins later");
                 }
             }
-            clock::sleep(LOOK_INTERVAL).await;
+            clock::sleep(POLL_INTERVAL).await;
         }
     });
 }
 
 fn due(services: &CcrServices) -> Vec<RehearsalCommand> {
-    let (state, now_millis) = (services.cluster.state(), clock::wall_millis());
+    let state = services.cluster.state();
+    let now_millis = clock::wall_millis();
     let due = state.rehearsals.schedules.iter().filter(|(_, schedule)| schedule.next_millis <= now_millis && services.cluster.is_manager());
     let command = |(group, schedule): (&String, &Schedule)| RehearsalCommand::Due {
         group: group.clone(),

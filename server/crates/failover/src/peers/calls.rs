@@ -74,13 +74,13 @@ calls! {
     Remember(definition: Arc<Definition>) -> (), "Remember";
     /// Puts the caller in the place of a group's lost follower.
     Replace(asked: Replacement) -> (), "Replace";
-    /// Begins a handover to the caller, unless it has begun. A dry run gets `None`, or a status whose `detail` is a warning.
+    /// Begins a switchover to the caller, unless it has begun. A dry run gets `None`, or a status whose `detail` is a warning.
     BeginHandover(asked: Box<Handover>) -> Option<Status>, "HandOver";
-    /// The indices of a handover, whose writes have stopped.
+    /// The indices of a switchover, whose writes have stopped.
     GetStopped(id: String) -> Vec<Stopped>, "Stopped";
-    /// Agrees to the promotion, unless the handover was given up.
+    /// Agrees to the promotion, unless the switchover was given up.
     Release(id: String) -> Status, "Release";
-    /// Ends a handover, because no promotion will happen.
+    /// Ends a switchover, because no promotion will happen.
     Abandon(id: String) -> (), "Abandon";
     /// How far an operation is.
     GetStatus(id: String) -> Status, "Status";
@@ -94,9 +94,9 @@ calls! {
     GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
     /// The same for the templates without their filters that name nodes. Needs feature level 11.
     GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
-    /// The trials of its settings and connections, for the standby with this `leader_cluster_role`. Needs feature level 11.
+    /// The preflight checks of its settings and connections, for the standby with this `leader_cluster_role`. Needs feature level 11.
     GetNeeds(role: String) -> BTreeSet<Trial>, "Needs";
-    /// The outcomes of trials, as far as that role may see them. Needs feature level 11.
+    /// The outcomes of preflight checks, as far as that role may see them. Needs feature level 11.
     RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
     /// The readiness of the follower of a group, for its leader. Needs feature level 11.
     GetReadiness(group: String) -> Verdict, "Readiness";
@@ -210,7 +210,7 @@ pub(crate) struct Stopped {
 pub(crate) struct Status {
     pub(crate) outcome: Option<Outcome>,
     pub(crate) detail: String,
-    /// For a handover: whether writes have stopped. For the other half: whether it is promoted.
+    /// For the old leader's half: whether writes have stopped. For the other half: whether it is promoted.
     pub(crate) is_ready: bool,
     /// Whether it has ended before any index was promoted.
     pub(crate) is_abandoned: bool,

@@ -64,15 +64,18 @@ pub(crate) async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<
 /// `connect_transport_exception` if no connection reaches it.
 pub(crate) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
     let state = services.cluster.state();
-    let (remotes, connections) = (services.remotes.list(&state), services.memory::<Connections>());
+    let remotes = services.remotes.list(&state);
+    let connections = services.memory::<Connections>();
     if let Some(known) = remotes.iter().find(|remote| connections.uuid_of(remote).as_ref() == Some(&peer.uuid)) {
         return Ok(Arc::clone(known));
     }
+
     connections.0.lock().retain(|_, (remote, _)| remote.strong_count() > 0);
     let mut asked = FuturesUnordered::new();
     for remote in remotes {
         asked.push(async move { (identify(services, &remote, limit).await, remote) });
     }
+
     let mut reason = format!("no connection of cluster [{}] reaches cluster [{}/{}]", state.cluster_name, peer.name, peer.uuid);
     while let Some((answer, remote)) = asked.next().await {
         match answer {

@@ -23,16 +23,16 @@ pub(crate) struct PairCall {
     pub(crate) task: PairTask,
 }
 
-/// What the called cluster does. It never passes a task on, and each bears repeating.
+/// What the called cluster does. It never passes a task on, and each task is safe to repeat.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum PairTask {
     /// It takes over, unless it leads.
     Failover(FailoverRequest, RunMode),
-    /// The same by a switchover.
+    /// It takes over by a switchover, unless it leads.
     Switchover(SwitchoverRequest, RunMode),
     /// As the leader, it begins a window of this length, or ends the window.
     Maintenance(Option<Duration>, RunMode),
-    /// It describes its part of a removal, given whether the caller has other replication with it.
+    /// It describes its side of a removal, given whether the caller has other replication with it.
     PlanRemoval { keeps_link: bool },
     /// It takes a step of a removal.
     Remove(RemovalStep),

@@ -22,11 +22,11 @@ pub struct LostWrite {
     pub version: i64,
     /// Whether the write is a deletion.
     pub is_deletion: bool,
-    /// The document, unless it is.
+    /// The document, unless the write is a deletion.
     pub source: Option<String>,
     /// Whether the document was created after the fork, so that the leader cannot have deleted it.
     pub is_new: bool,
-    /// Where the histories part.
+    /// Where the histories diverge.
     pub fork: ForkPoint,
 }
 
@@ -54,7 +54,7 @@ pub struct Current {
     pub source: Option<String>,
 }
 
-/// Why a person has to decide on a write.
+/// Why an operator has to decide on a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Conflict {
     /// The document was written since the fork.

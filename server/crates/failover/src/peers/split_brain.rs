@@ -1,4 +1,4 @@
-//! Finds out whether a promoted cluster and its former leader both take writes.
+//! Detects a split brain: a promoted cluster and its former leader both take writes.
 //!
 //! The cluster manager exchanges reports over each of its connections. It does so also if it knows of no split: a former leader is not told
 //! of a promotion, and its connection may be the only one between the two.
@@ -27,7 +27,8 @@ const CALL_LIMIT: Duration = Duration::from_secs(5);
 
 /// Starts the loop that keeps a task running for each connection.
 pub(crate) fn start(services: &CcrServices) {
-    let (services, mut comparing) = (services.clone(), Reconciler::new(&services.tasks, "compare-splits"));
+    let services = services.clone();
+    let mut comparing = Reconciler::new(&services.tasks, "compare-splits");
     services.tasks.clone().spawn("two-leaders", async move {
         let reconcile = |state: &ClusterState| {
             let is_on = services.cluster.is_manager() && state.feature_level >= feature_level::PROMOTION_RECORDS;
@@ -60,6 +61,7 @@ pub(crate) async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
     if !may_lead || !services.source(alias).takes_part_in_groups() {
         return Ok(());
     }
+
     let (peer, level) = peers::identify_with_level(services, &services.remotes.get(&state, alias)?, CALL_LIMIT).await?;
     if level < feature_level::PROMOTION_RECORDS || peer.uuid == state.cluster_uuid {
         return Ok(());
@@ -67,6 +69,7 @@ pub(crate) async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
     let reply = calls::call(services, (alias, &peer), CompareSplits(report(services, &peer)), CALL_LIMIT).await?;
     let as_peer = Context::with_timeout(Subject::RemoteCluster { uuid: peer.uuid.clone(), name: peer.name.clone() }, ACTION, CALL_LIMIT);
     take(services, &peer, permitted(services, &as_peer, &peer, reply)).await?;
+
     // A cluster that was rebuilt has a new UUID, and the old one will never report again.
     let is_doubtful = |split: &Split| split.peer.name == peer.name && split.peer.uuid != peer.uuid && split.standing != Standing::Open;
     let namesake = state.promotions.splits.values().find(|split| is_doubtful(split)).map(|split| split.peer.clone());
@@ -85,7 +88,8 @@ pub(crate) async fn answer(services: &CcrServices, context: &Context, caller: &P
 
 /// Drops the new splits from a report whose indices the caller may not list.
 fn permitted(services: &CcrServices, context: &Context, caller: &Peer, mut report: Report) -> Report {
-    let (state, follower) = (services.cluster.state(), Follower::of(&services.access, context, "", &[]));
+    let state = services.cluster.state();
+    let follower = Follower::of(&services.access, context, "", &[]);
     report.promoted.retain(|id, shared| {
         let split = Split { peer: caller.clone(), is_promoted_here: false, shared: shared.clone(), standing: Standing::Open };
         state.promotions.splits.contains_key(id)
@@ -107,8 +111,10 @@ async fn take(services: &CcrServices, peer: &Peer, report: Report) -> Result<()>
     if peer.uuid == state.cluster_uuid || state.promotions.splits_with(peer).map(|(id, split)| (id, &**split)).eq(&after) {
         return Ok(());
     }
+
     let command = PromotionCommand::Compare { peer: peer.clone(), report, without_lead };
     services.cluster.submit(&Context::background(ACTION).within(CALL_LIMIT), Command::Promotion(Box::new(command))).await?;
+
     let was_known = |id: &String| state.promotions.splits.get(id).is_some_and(|split| split.two_leaders_since().is_some());
     let count = after.iter().filter(|(id, split)| split.two_leaders_since().is_some() && !was_known(id)).count();
     if count > 0 {
@@ -117,7 +123,7 @@ async fn take(services: &CcrServices, peer: &Peer, report: Report) -> Result<()>
     Ok(())
 }
 
-/// Returns the groups with failover whose lead this node does not hold now.
+/// Returns the groups with failover whose leader lease this node does not hold now.
 pub(crate) fn without_lead(services: &CcrServices, state: &ClusterState) -> BTreeSet<String> {
     let is_without = |group: &&String| state.candidacy(group).is_some_and(|candidacy| services.cluster.lead_left(candidacy).is_err());
     state.leads.groups.keys().filter(is_without).cloned().collect()
