@@ -2,7 +2,7 @@
 //!
 //! A cluster speaks only for itself. Its call changes the trust in the UUID that the listener has authenticated, and its reply changes only
 //! the connection that has verified it. Neither adds a trusted cluster, a role or a subject, and neither pins an unpinned connection.
-//! The cluster managers speak, because the nodes of a cluster differ in the middle of a rotation.
+//! Only cluster managers announce, because the nodes of a cluster differ in the middle of a rotation.
 //!
 //! A clone has the UUID of its original, so a candidate stores only the calls of the incarnation that it listens to.
 //!
@@ -157,30 +157,36 @@ async fn announce(services: &CcrServices, peer: &Peer) -> Result<()> {
         Some(group) => peers::connection_for(services, group, COMMIT_TIMEOUT).await?,
         None => peers::connection_to(services, peer, COMMIT_TIMEOUT).await?,
     };
+
     let described = peers::describe(&remote, COMMIT_TIMEOUT * 4).await?;
+    // A cluster of an earlier release announces nothing, so only its addresses are learned.
     let theirs = if described.feature_level >= feature_level::PAIR_OPERATIONS {
         calls::exchange(&remote, &Call::Announce(own_announcement(services, peer)), COMMIT_TIMEOUT * 2).await?
     } else {
         Announcement { cluster_uuid: described.cluster_uuid, addresses: described.addresses, ..Announcement::default() }
     };
     let theirs = checked(services, &peer.uuid, theirs)?;
+
     let state = services.cluster.state();
     let mut update = UpdateRemotes::default();
     // An operator may have changed the connection meanwhile.
     if Arc::ptr_eq(&remote, &services.remotes.get(&state, remote.alias())?) {
         update_connection(&state, &remote, &theirs, &mut update);
     }
+
     let removed = state.known_remotes.keys().filter(|alias| services.remotes.get(&state, alias).is_err());
     update.known.extend(removed.map(|alias| (alias.clone(), None)));
+
     services.memory::<AcceptedCas>().0.lock().insert(peer.uuid.clone(), theirs.accepted_cas);
     commit(services, peer, update).await?;
+
     if state.followed_standby_group().is_some_and(|group| group.peer.uuid == peer.uuid) {
         adopt_revocations(services, &state, &theirs.revoked).await?;
     }
     Ok(())
 }
 
-/// Leaves out the clusters that an operator has connected with this one.
+/// Revokes the clusters that the leader has revoked, except those that an operator has connected with this one.
 async fn adopt_revocations(services: &CcrServices, state: &ClusterState, revoked: &[String]) -> Result<()> {
     for uuid in revoked {
         let is_in_use =
@@ -200,15 +206,18 @@ pub(super) async fn accept(services: &CcrServices, caller: &Peer, theirs: Announ
     if !is_partner(&state, &caller.uuid) || listens_to_another(&state, &theirs) {
         return Ok(own_announcement(services, caller));
     }
+
     let mut update = UpdateRemotes::default();
     for remote in services.remotes.list(&state) {
         if remote.known(&state).is_some_and(|known| known.cluster_uuid == caller.uuid) {
             update_connection(&state, &remote, &theirs, &mut update);
         }
     }
+
     if trusted_clusters(&state).get(&caller.uuid).is_some_and(|known| replaces_cas(&known.certificates.trusted_cas, &theirs.trusted_cas)) {
         update.trusted_cas = Some((caller.uuid.clone(), theirs.trusted_cas));
     }
+
     services.memory::<AcceptedCas>().0.lock().insert(caller.uuid.clone(), theirs.accepted_cas);
     commit(services, caller, update).await?;
     Ok(own_announcement(services, caller))
@@ -240,6 +249,7 @@ fn update_connection(state: &ClusterState, remote: &RemoteCluster, theirs: &Anno
     let settings = remote.settings();
     let before = remote.known(state).filter(|known| known.cluster_uuid == theirs.cluster_uuid);
     let announced = ca_fingerprints(&theirs.trusted_cas);
+
     // A node that has left may only be restarting, so its address stays until newer ones displace it.
     let mut addresses = before.map(|known| known.addresses.clone()).unwrap_or_default();
     if !theirs.addresses.iter().all(|address| addresses.contains(address)) {
@@ -252,7 +262,9 @@ fn update_connection(state: &ClusterState, remote: &RemoteCluster, theirs: &Anno
         addresses,
         ca_fingerprints: announced.iter().cloned().collect(),
     };
+
     let pinned = pinned_cas(remote);
+    // Only a connection that pins one of the cluster's CAs follows their rotation.
     let pins_a_ca = announced.iter().chain(before.iter().flat_map(|known| &known.ca_fingerprints)).any(|ca| pinned.contains(ca));
     if pins_a_ca && !settings.is_plain && !announced.is_empty() && pinned != announced {
         let pins = update.pins.get_or_insert_with(|| UpdateClusterSettings { persistent: Settings::new(), transient: Settings::new() });
@@ -264,6 +276,7 @@ fn update_connection(state: &ClusterState, remote: &RemoteCluster, theirs: &Anno
             pins.persistent.insert(key, value);
         }
     }
+
     if before.is_none_or(|before| **before != known) {
         update.known.insert(alias.to_owned(), Some(known));
     }

@@ -52,6 +52,7 @@ pub(super) async fn take_step(services: &CcrServices, context: &Context, request
         return Err(Error::illegal_argument("this cluster has no generated CA; certificates of your own are replaced in their files"));
     };
     let state = services.cluster.read_index(context).await?;
+
     let stored = state.ca_rotation.as_deref();
     let due = stored.map_or(RotationStep::Start, |stored| stored.step.successor());
     let rotation = match stored {
@@ -66,6 +67,8 @@ pub(super) async fn take_step(services: &CcrServices, context: &Context, request
             CaRotation::start(&present)?
         }
     };
+
+    // A repeated step commits nothing, and only waits for the nodes again.
     let authority = rotation.authority()?;
     if step == due {
         if step == RotationStep::Switch && !force {
@@ -74,6 +77,7 @@ pub(super) async fn take_step(services: &CcrServices, context: &Context, request
         services.cluster.submit(context, Command::RotateCa(RotateCa(Arc::new(rotation)))).await?;
         log::info!(step = step.as_str(), issuer = authority.fingerprint(), "the rotation of the CA has taken a step");
     }
+
     await_nodes(services, context, &authority.trusted_fingerprints()).await?;
     Ok(authority.own().certificate.clone())
 }

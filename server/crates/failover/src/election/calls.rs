@@ -38,9 +38,9 @@ pub(super) enum Call {
     Announce(Announcement),
     /// For the leader of this group: open new connections, and list the failures. Needs feature level 12.
     TryConnections(String),
-    /// For the other contender: switches failover on or off, or changes it.
+    /// For the other candidate: switches failover on or off, or changes it.
     Configure(Box<Configuration>),
-    /// For the cluster that holds the lead of this group: stop accepting writes, and release the lead.
+    /// For the cluster that holds the leader lease of this group: stop accepting writes, and release the lease.
     Yield(String),
     /// For a witness: the caller has left the pair of the record with this id. It sends the record if a quorum has switched that off.
     /// Needs feature level 12.
@@ -97,6 +97,6 @@ pub(super) async fn exchange<T: DeserializeOwned>(remote: &RemoteCluster, call: 
 
 /// Parses a message of another cluster.
 pub(super) fn read<T: DeserializeOwned>(json: &Bytes) -> Result<T> {
-    let parsed = Some(json).filter(|json| json.len() <= MESSAGE_BYTES_MAX).and_then(|json| serde_json::from_slice(json).ok());
+    let parsed = if json.len() <= MESSAGE_BYTES_MAX { serde_json::from_slice(json).ok() } else { None };
     parsed.ok_or_else(|| Error::illegal_argument("a message about failover cannot be read"))
 }

@@ -1,5 +1,5 @@
-//! Enables, disables and reconfigures automatic failover. Only the holder of the lead writes the lead record, so a follower sends its
-//! change to the holder.
+//! Enables, disables and reconfigures automatic failover. Only the holder of the leader lease writes the lead record, so a follower sends
+//! its change to the holder.
 
 use super::calls::{self, Call, Configuration};
 use super::{background, commit, submit};
@@ -31,20 +31,23 @@ pub(super) const CHECK_LIMIT: Duration = Duration::from_secs(10);
 /// The failover is invalid, a voter cannot be reached or does not agree, or the change is not possible while failover is on.
 #[tandem_common::boxed]
 pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> Result<()> {
-    let (state, name) = (services.cluster.state(), &group.name);
+    let state = services.cluster.state();
+    let name = &group.name;
     if let Some((candidacy, before)) = state.candidacy(name).zip(state.groups.get(name)) {
         if candidacy.is_holder() {
             return Err(Error::illegal_argument(format!(
                 "this cluster holds the leader lease of replication group [{name}]; to make it follow, send _promote to its follower"
             )));
         }
-        let (rule, old) = (&group.rule, &before.rule);
+        let rule = &group.rule;
+        let old = &before.rule;
         if rule.pattern != old.pattern || rule.excludes != old.excludes || group.peer.uuid != candidacy.other() {
             state.leads.refuse_while_on(name, "change its leader or its patterns")?;
         }
     } else if group.options.failover.is_none() {
         return Ok(());
     }
+
     // Failover promotes the indices.
     roles::require_each(services, context, PROMOTE, &[group.local_pattern()])?;
     let Some(wish) = &group.options.failover else { return Ok(()) };
@@ -59,7 +62,8 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
 #[tandem_common::boxed]
 pub async fn configure(services: &CcrServices, context: &Context, name: &str, wish: Option<Failover>) -> Result<()> {
     let state = services.cluster.state();
-    let (group, candidacy) = (state.group(name)?, state.candidacy(name));
+    let group = state.group(name)?;
+    let candidacy = state.candidacy(name);
     let terms = match (&wish, candidacy) {
         (Some(wish), _) => terms_of(services, context, &state, group, wish).await?,
         (None, Some(candidacy)) => Terms { mode: Mode::Off, ..candidacy.record().terms.clone() },
@@ -67,18 +71,21 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
     };
     let witness_alias = wish.and_then(|wish| wish.witnesses.into_iter().next());
     if candidacy.is_some_and(|candidacy| candidacy.is_holder()) {
-        // The other contender may be down, and that may be the reason for the change, so its being unreachable is not an error.
+        // The other candidate may be down, and that may be the reason for the change, so its being unreachable is not an error.
         if terms.mode != Mode::Off
             && let Err(error) = ask_peer(services, context, group, terms.clone(), CHECK_LIMIT, Asking::DryRun).await
             && !error.is_retryable()
         {
             return Err(error);
         }
+
         return as_holder(services, context, name, terms, witness_alias).await.map(drop);
     }
+
     if candidacy.is_none() {
         state.followed_group(name)?;
     }
+
     let record = ask_peer(services, context, group, terms, CALL_LIMIT, Asking::Change).await?;
     match (record.filter(|record| record.terms.mode != Mode::Off && record.group == name), candidacy) {
         (Some(record), _) => {
@@ -117,14 +124,12 @@ pub async fn switch_off(services: &CcrServices, context: &Context, name: &str, a
     let state = services.cluster.state();
     let group = state.group(name)?;
     roles::require_each(services, context, PROMOTE, &[group.local_pattern()])?;
-    match state.candidacy(name).filter(|_| accept_two_leaders) {
-        None => configure(services, context, name, None).await,
-        Some(candidacy) => {
-            log::warn!(group = name, "failover is switched off without the voters, on request; two clusters may take writes");
-            let change = if group.is_followed() { Change::Leave } else { Change::ForceOff };
-            commit(services, context, &candidacy.lead.id, change).await.map(drop)
-        }
+    if accept_two_leaders && let Some(candidacy) = state.candidacy(name) {
+        log::warn!(group = name, "failover is switched off without the voters, on request; two clusters may take writes");
+        let change = if group.is_followed() { Change::Leave } else { Change::ForceOff };
+        return commit(services, context, &candidacy.lead.id, change).await.map(drop);
     }
+    configure(services, context, name, None).await
 }
 
 /// Stores `terms` on the voters. This cluster must lead the group. Returns the record unless failover was already off.
@@ -138,9 +143,10 @@ pub(super) async fn as_holder(
     let state = services.cluster.read_index(context).await?;
     let group = state.group(name)?;
     // The follower may not know the newest terms, so disabling failover changes only the mode.
-    let present = state.leads.record(name).filter(|_| terms.mode == Mode::Off);
+    let present = if terms.mode == Mode::Off { state.leads.record(name) } else { None };
     let mut terms = present.map_or(terms, |record| Terms { mode: Mode::Off, ..record.terms.clone() });
     terms.maintenance_until_millis = if terms.mode == Mode::Automatic { state.maintenance_until(name, clock::wall_millis()) } else { None };
+
     let id = match state.candidacy(name) {
         Some(candidacy) if candidacy.is_holder() => {
             Record { terms: terms.clone(), old_witness: None, ..candidacy.record().clone() }.check()?;
@@ -158,11 +164,12 @@ pub(super) async fn as_holder(
         }
         _ => return Err(Error::illegal_argument(format!("cluster [{}] does not lead replication group [{name}]", state.cluster_name))),
     };
+
     log::info!(group = name, mode = terms.mode.as_str(), witness = terms.witness.name, "changing the failover of a replication group");
     store_terms(services, context, name, id, terms, witness_alias).await.map(Some)
 }
 
-/// Asks this cluster's contender to put `terms` into the record `id`, and waits until a quorum has stored them.
+/// Asks this cluster's election task to put `terms` into the record `id`, and waits until a quorum has stored them.
 pub(super) async fn store_terms(
     services: &CcrServices,
     context: &Context,
@@ -172,6 +179,7 @@ pub(super) async fn store_terms(
     witness_alias: Option<String>,
 ) -> Result<Arc<Record>> {
     submit(&services.cluster, context, LeadCommand { id: id.clone(), change: Change::Want(terms.clone()), witness_alias }).await?;
+
     let stored = |state: &ClusterState| {
         let record = &state.leads.votes.get(&id)?.record;
         let is_done = match state.candidacy(name) {
@@ -180,12 +188,13 @@ pub(super) async fn store_terms(
         };
         (is_done && record.terms == terms).then(|| Arc::clone(record))
     };
+
     let waiting = background(CHANGE_LIMIT.min(context.remaining()));
     let late = || format!("a quorum of voters has not stored the failover of replication group [{name}] in time; it still may");
     services.cluster.wait_for(&waiting, stored).await.ok_or_else(|| Error::Timeout { reason: late() })
 }
 
-/// Checks that this cluster agrees to share the lead with `other`, and reaches it and the witness. Returns the alias of the witness.
+/// Checks that this cluster accepts `other` as the second candidate, and reaches it and the witness. Returns the alias of the witness.
 pub(crate) async fn check_here(services: &CcrServices, other: &Peer, witness: &Peer) -> Result<String> {
     check_consent(&services.cluster.state(), other)?;
     let needed =
@@ -202,12 +211,13 @@ pub(crate) async fn check_witness(services: &CcrServices, witness: &Peer, limit:
     calls::call(&remote, &Call::Probe, limit).await.map(drop)
 }
 
-/// The other contender can stop this cluster's writes, so it needs the same permission as a synchronous follower.
+/// The other candidate can stop this cluster's writes, so it needs the same permission as a synchronous follower.
 pub(super) fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
     if is_among(other, &MAY_HOLD_WRITES.get(state)) {
         return Ok(());
     }
-    let (name, here) = (&other.name, &state.cluster_name);
+    let name = &other.name;
+    let here = &state.cluster_name;
     Err(Error::Forbidden {
         reason: format!("[FORBIDDEN] failover needs cluster [{name}] to be among [{MAY_HOLD_WRITES}] of cluster [{here}]"),
     })
@@ -217,6 +227,7 @@ pub(super) fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
 async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, wish: &Failover) -> Result<Terms> {
     let alias = check_wish(group, wish)?;
     check_consent(state, &group.peer)?;
+
     let remote = services.remotes.get(state, alias)?;
     let unreachable = |error: Error| Error::illegal_argument(format!("the witness [{alias}] cannot be reached: {error}"));
     let (witness, witness_level) = peers::identify_with_level(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
@@ -225,10 +236,12 @@ async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterStat
             "the witness [{alias}] cannot store a maintenance window; upgrade it, or end the window"
         )));
     }
+
     if witness.uuid == state.cluster_uuid || witness.uuid == group.peer.uuid || group.peer.uuid == state.cluster_uuid {
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     }
     calls::call(&remote, &Call::Probe, CHECK_LIMIT).await?;
+
     let record = state.leads.record(&group.name);
     let terms = Terms {
         mode: if wish.mode == FailoverMode::Automatic { Mode::Automatic } else { Mode::Observe },
@@ -240,9 +253,11 @@ async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterStat
         // The holder fills it in.
         maintenance_until_millis: None,
     };
+
     record.map_or(Ok(()), |record| check_lease(record, &terms))?;
     if !group.options.synchronous && terms.max_loss <= terms.binding() {
-        let (name, least) = (&group.name, terms.binding().as_secs() + 1);
+        let name = &group.name;
+        let least = terms.binding().as_secs() + 1;
         context.warnings.extend([format!("[{name}] never fails over by itself: it is not synchronous, and max_loss is below [{least}s]")]);
     }
     Ok(terms)

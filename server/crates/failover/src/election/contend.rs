@@ -25,7 +25,7 @@ use tandem_state::ClusterState;
 use tandem_state::groups::Peer;
 use tandem_state::lead::{Candidacy, Mode, Record, Version};
 
-/// The maximum interval between two polls of the contender, if its lease is short or a call is under way.
+/// The maximum interval between two polls of the state machine, if its lease is short or a call is under way.
 const SHORT_TICK: Duration = Duration::from_millis(40);
 /// A lease of at least this many of the node's ticks is not short.
 const TICKS_PER_LEASE: u32 = 20;
@@ -73,14 +73,14 @@ struct Task<'a> {
     /// Since when this cluster's voter could vote for it.
     free_since: Option<Instant>,
     report: Report,
-    /// When the last request was sent to which the witness knew no newer record.
+    /// The sending time of the last request that the witness has answered without a newer record.
     witness_asked: Option<Instant>,
     running: FuturesUnordered<BoxFuture<'a, Done>>,
     /// For each job, when it may begin again; `None` while it runs.
     jobs: BTreeMap<Job, Option<Instant>>,
 }
 
-/// Runs until this node is no longer the cluster manager, or its cluster no longer a contender.
+/// Runs until this node is no longer the cluster manager, or its cluster no longer a candidate.
 #[tandem_common::boxed]
 pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
     let Some(Ok(term)) = clock::timeout(COMMIT_LIMIT, services.cluster.confirm_manager()).await else { return };
@@ -100,21 +100,26 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
         running: FuturesUnordered::new(),
         jobs: BTreeMap::new(),
     };
-    let (mut states, mut seen) = (services.cluster.watch(), None::<Arc<ClusterState>>);
+
+    let mut states = services.cluster.watch();
+    let mut seen = None::<Arc<ClusterState>>;
     while services.cluster.manager_term() == Some(term) {
         let state = Arc::clone(&states.borrow_and_update());
         let Some(candidacy) = state.candidacy(group).filter(|candidacy| candidacy.lead.id == id) else { return };
+
+        // What follows from the cluster state is computed once for each state, not at every poll.
         if seen.as_ref().is_none_or(|seen| !Arc::ptr_eq(seen, &state)) {
             log_change(seen.as_ref().and_then(|seen| seen.candidacy(group)).map(Candidacy::record), candidacy.record());
             task.read_state(&state, candidacy);
             seen = Some(Arc::clone(&state));
         }
         task.poll(candidacy);
-        let is_at_ease = candidacy.record().terms.lease >= clock::TICK * TICKS_PER_LEASE && task.running.is_empty();
+
+        let is_idle = candidacy.record().terms.lease >= clock::TICK * TICKS_PER_LEASE && task.running.is_empty();
         let done = tokio::select! {
             Some(done) = task.running.next() => Some(done),
             changed = states.changed() => if changed.is_ok() { None } else { return },
-            () = clock::sleep(if is_at_ease { clock::until_tick() } else { SHORT_TICK }) => None,
+            () = clock::sleep(if is_idle { clock::until_tick() } else { SHORT_TICK }) => None,
         };
         if let Some(done) = done {
             task.handle_done(done);
@@ -165,14 +170,19 @@ impl<'a> Task<'a> {
     }
 
     fn poll(&mut self, candidacy: Candidacy<'_>) {
-        let (services, group, record, now) = (self.services, self.group, candidacy.record(), clock::lease_now());
+        let services = self.services;
+        let group = self.group;
+        let record = candidacy.record();
+        let now = clock::lease_now();
         self.situation.is_free = services.memory::<Voters>().is_free_for(self.term, candidacy.me, record);
         self.situation.hears_other = services.memory::<Voters>().hears_other(self.term, candidacy);
         self.situation.is_in_maintenance = record.terms.maintenance_until(clock::wall_millis()).is_some();
         self.situation.lag = self.lag.map(|(asked, lag)| lag + now.saturating_duration_since(asked));
+
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
         }
+
         self.situation.fault = self.report.fault.as_ref().map(|(fault, _)| match fault {
             // Under overload a healthy node may be removed, and is back within seconds.
             Fault::ShardLost if services.cluster.is_overloaded() => Fault::ShardRecovering,
@@ -182,36 +192,47 @@ impl<'a> Task<'a> {
         self.situation.standby_fitness = services.memory::<PeerConditions>().fitness(record).map(|(fitness, _)| fitness);
         self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
         self.situation.is_switchover_deserted = reclaim::is_switchover_deserted(services, candidacy, self.began.elapsed());
+
+        // A leader that elects a cluster manager as planned, or is overloaded, gets more time than its lease.
         self.free_since = self.situation.is_free.then(|| self.free_since.unwrap_or(now));
         let extra_wait = overload::extra_wait(services);
         self.situation.is_leader_busy = services.memory::<PeerConditions>().is_electing(record, ELECTION_WAIT + extra_wait)
             || self.free_since.is_some_and(|since| now < since + extra_wait);
+
         if self.try_begin(Job::Nodes, now) {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }
+
         if let Some(lease) = self.contender.lease(record).filter(|_| candidacy.is_holder()) {
             services.cluster.extend_lead(self.id, lease);
         }
+
         for step in self.contender.poll(candidacy, &self.situation, now) {
             self.start(step, candidacy, now);
         }
         self.report_handover(candidacy);
+
         let standing = Standing::of(candidacy, &self.situation);
-        let would =
+        let would_take_over =
             record.terms.mode == Mode::Observe && !candidacy.is_holder() && standing.may_stand() && self.contender.could_win(record, now);
-        if would && !self.report.would_take_over {
+        if would_take_over && !self.report.would_take_over {
             log::warn!(group, "this cluster would take the replication group over now, but its failover only observes");
         }
-        (self.report.standing, self.report.would_take_over) = (Some(standing), would);
+        self.report.standing = Some(standing);
+        self.report.would_take_over = would_take_over;
+
         let objection = |voter: &Peer| Some((voter.uuid.clone(), self.contender.objection(&voter.uuid)?));
         self.report.objections = record.voters().filter_map(objection).collect();
         self.report.clones = self.contender.clones(record);
-        (self.report.is_copy, self.report.is_stranger) = (self.situation.is_copy, self.contender.is_stranger(candidacy));
+        self.report.is_copy = self.situation.is_copy;
+        self.report.is_stranger = self.contender.is_stranger(candidacy);
         services.memory::<Reports>().0.lock().insert(self.id.to_owned(), (self.report.clone(), self.witness_asked));
     }
 
     fn start(&mut self, step: Step, candidacy: Candidacy<'_>, now: Instant) {
-        let (services, group, id) = (self.services, self.group, self.id);
+        let services = self.services;
+        let group = self.group;
+        let id = self.id;
         let work: BoxFuture<'a, Done> = match step {
             Step::Send(request) => {
                 let me = candidacy.me.to_owned();
@@ -254,17 +275,21 @@ impl<'a> Task<'a> {
     }
 
     fn handle_done(&mut self, done: Done) {
-        let (group, now) = (self.group, clock::lease_now());
+        let group = self.group;
+        let now = clock::lease_now();
         let (job, pause_millis) = match done {
             Done::Call(request, sent, reply) => {
                 self.contender.hear(&request, reply.as_ref().ok(), sent, now);
                 if request.to == request.record.terms.witness.uuid && reply.as_ref().is_ok_and(|reply| reply.newer.is_none()) {
                     self.witness_asked = Some(sent);
                 }
+
+                // A resigning cluster manager waits until the standby has heard of its resignation.
                 let is_from_standby = reply.is_ok() && request.to == request.record.other(&request.record.holder).uuid;
                 if is_from_standby && request.caller.as_ref().is_some_and(|caller| caller.is_manager_leaving) {
                     self.services.memory::<Resignation>().is_announced.store(true, Ordering::Relaxed);
                 }
+
                 let failure = reply.err().map(|error| error.to_string());
                 if failure.is_none() && !self.report.replied.contains(&request.to) {
                     self.report.replied.insert(request.to.clone());
@@ -290,7 +315,7 @@ impl<'a> Task<'a> {
                 (Job::Lag, 500)
             }
             Done::Nodes(answers) => {
-                // A sick node may miss a poll. One renewal in between would begin the handover anew.
+                // An unhealthy node may miss a poll, so its last answer is kept. One renewal in between would restart the handover.
                 let state = self.services.cluster.state();
                 let mut nodes = self.nodes.clone();
                 nodes.retain(|node, _| state.nodes.contains_key(node));
@@ -304,7 +329,9 @@ impl<'a> Task<'a> {
             Done::Job(Job::Commit, outcome) => (Job::Commit, if outcome.is_ok() { 0 } else { 20 }),
             Done::Job(job, outcome) => {
                 let failure = outcome.err().map(|error| error.to_string());
-                if let Some(error) = failure.as_ref().filter(|_| failure != self.report.failure) {
+                if failure != self.report.failure
+                    && let Some(error) = &failure
+                {
                     log::warn!(group, step = ?job, error, "a failover step failed; retrying");
                 }
                 self.report.failure = failure;
@@ -326,7 +353,7 @@ async fn send(services: &CcrServices, me: &str, request: &Request) -> Result<Rep
 
 /// Makes the indices of a former leader follow the holder of `record`.
 async fn rejoin(services: &CcrServices, record: &Record) -> Result<()> {
-    // The new leader would begin to wait for a standby that is about to go.
+    // The new leader would begin to wait for a standby that is about to shut down.
     if node_condition::of_cluster(services).await.values().any(|node| node.is_stopping) {
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! Two clusters with one identity: what people are told about them, and their choice of one.
+//! Two clusters with one identity: how they are reported, and how an operator chooses one.
 
 use super::commit;
 use tandem_cluster::lead::{Clones, Objection};
@@ -35,7 +35,7 @@ pub fn objection_type(objection: Objection) -> &'static str {
     }
 }
 
-/// Refuses to hand the lead to the contender `uuid` while it is not known which of two clusters that is.
+/// Refuses to hand leadership to the candidate `uuid` while it is not known which of two clusters that is.
 pub(super) fn refuse_cloned(vote: &Vote, uuid: &str) -> Result<()> {
     match Clones::known_to(vote).iter().find(|clones| clones.cluster == uuid) {
         Some(clones) => Err(cloned(&vote.record, clones)),
@@ -43,7 +43,7 @@ pub(super) fn refuse_cloned(vote: &Vote, uuid: &str) -> Result<()> {
     }
 }
 
-/// Returns the error for a request that needs the choice of a person first.
+/// Returns the error for a request that needs an operator's choice first.
 pub(super) fn cloned(record: &Record, clones: &Clones) -> Error {
     Error::named("illegal_state_exception", 409, format!("{}; {CLONE_ADVICE}", describe_clones(record, clones)))
 }

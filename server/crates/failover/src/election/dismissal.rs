@@ -46,16 +46,19 @@ pub(super) async fn answer(services: &CcrServices, caller: &Peer, id: &str, ende
         ended.check()?;
         state = commit(services, &context, id, Change::Learn(ended)).await?;
     }
+
     let needs_vote = |cluster: &Peer| {
         let mut active = state.leads.votes.values().map(|vote| &vote.record).filter(|record| record.terms.mode != Mode::Off);
         active.any(|record| record.is_contender(&cluster.uuid) && (record.id != id || cluster.uuid != caller.uuid))
     };
+
     // The caller comes last, so that it can repeat a call that fails half way.
     let leaving: Vec<&Peer> = [known.other(&caller.uuid), caller].into_iter().filter(|cluster| !needs_vote(cluster)).collect();
     let mut update = UpdateClusterSettings { persistent: Settings::new(), transient: Settings::new() };
     if allowlists::withdraw(&state, &WITNESS_ALLOWED_CLUSTERS, &leaving, &mut update) {
         services.cluster.submit(&context, Command::UpdateClusterSettings(update)).await?;
     }
+
     for cluster in leaving {
         if trusted_clusters(&state).get(&cluster.uuid).is_some_and(|trusted| trusted.roles.is_empty()) {
             trusted::remove(&services.cluster, &context, &cluster.uuid).await?;
@@ -71,7 +74,7 @@ pub(crate) async fn revoke_replaced(services: &CcrServices, record: &Record) -> 
     calls::call(&remote, &Call::RevokeReplaced(record.id.clone()), CHECK_LIMIT).await.map(drop)
 }
 
-/// On the witness. The word of another cluster revokes none that has a role, a group or a vote here.
+/// On the witness. Another cluster cannot have a cluster revoked that still has a role, a group or a vote here.
 #[tandem_common::boxed]
 pub(super) async fn answer_replaced(services: &CcrServices, caller: &Peer, id: &str) -> Result<()> {
     let context = background(CHECK_LIMIT);

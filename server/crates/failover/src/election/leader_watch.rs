@@ -1,7 +1,7 @@
-//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads, and the voters while that is silent. A
-//! node that has lost its own cluster also learns from them whether the rest of that leads.
+//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads, and asks the voters while that cluster
+//! is silent. A node that is cut off from its own cluster also learns from them whether the rest of its cluster leads.
 //!
-//! The questions are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election rests on them.
+//! The requests are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election depends on them.
 
 use super::calls::{self, Call};
 use super::overload::{self, PeerLoad};
@@ -22,7 +22,7 @@ use tandem_state::ClusterState;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::lead::{Mode, Phase, Record};
 
-/// How long the other cluster holds a question when it has no news.
+/// How long the other cluster holds a long poll when it has no news.
 const PEER_HOLD: Duration = Duration::from_millis(500);
 /// The same for the witness.
 const WITNESS_HOLD: Duration = Duration::from_millis(200);
@@ -47,7 +47,7 @@ pub(super) struct PeerView {
     /// Whether the node that answers is out of touch with its own cluster.
     #[serde(default)]
     lacks_manager: bool,
-    /// Whether it hears from a sound node of the caller's cluster that this leads.
+    /// Whether it hears from a healthy node of the caller's cluster that the caller's cluster leads.
     #[serde(default)]
     hears_caller_lead: bool,
 }
@@ -98,6 +98,7 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
                     .is_some_and(|(fault, _)| fault == Fault::DiskFull || !services.cluster.is_overloaded())
             })
     };
+
     let view = || PeerView {
         is_overloaded: services.cluster.is_overloaded(),
         has_fault: has_fault(),
@@ -106,7 +107,8 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
         lacks_manager: is_out_of_touch(services),
         hears_caller_lead: services.leader_watch.evidence().hears_leader(clock::now()),
     };
-    // An earlier release does not send these two back, and would be answered at once, again and again.
+
+    // An earlier release does not send these two fields back, and would be answered at once, again and again.
     let news = |view: PeerView| PeerView { lacks_manager: false, hears_caller_lead: false, ..view };
     let mut states = services.cluster.watch();
     clock::timeout(PEER_HOLD, async { while Some(news(view())) == known.map(news) && states.changed().await.is_ok() {} }).await;
@@ -164,7 +166,8 @@ async fn watch(services: CcrServices) {
 
 #[tandem_common::boxed]
 async fn watch_peer(services: &CcrServices) {
-    let (mut known, mut lacks_manager_since) = (None, None);
+    let mut known = None;
+    let mut lacks_manager_since = None;
     loop {
         let group = services.cluster.state().relaying_group().cloned();
         match group.filter(|group| !is_leading(services, &group.name) || is_out_of_touch(services)) {
@@ -195,7 +198,9 @@ async fn poll_peer(
         let silence = Silence { began: noticed.min(asked + PEER_HOLD), noticed, lacks_witness, lease: None, own_lease: None };
         services.leader_watch.evidence().silence.get_or_insert(silence);
     };
+
     let mut call = std::pin::pin!(ask_peer(services, group, known, lacks_manager_since));
+    // A late answer counts as silence at once, but the call goes on until its own timeout.
     let grace = if overload::extra_wait(services).is_zero() { GRACE } else { OVERLOADED_GRACE };
     let outcome = match clock::timeout(PEER_HOLD + grace, &mut call).await {
         Some(outcome) => outcome,
@@ -205,6 +210,7 @@ async fn poll_peer(
             call.await
         }
     };
+
     let load = match &outcome {
         Ok(view) if view.has_fault => Some(PeerLoad::Faulty),
         Ok(view) if view.is_overloaded => Some(PeerLoad::Overloaded),
@@ -216,10 +222,12 @@ async fn poll_peer(
     if let Some(load) = load {
         overload::record(services, load);
     }
+
     let view = outcome.inspect_err(|_| record_silence()).ok()?;
-    let tells = peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);
+    let reports_leadership =
+        peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);
     let before = services.leader_watch.evidence().answer.and_then(|answer| answer.leading_since);
-    let leading_since = (view.is_leading && tells).then(|| before.unwrap_or_else(clock::now));
+    let leading_since = (view.is_leading && reports_leadership).then(|| before.unwrap_or_else(clock::now));
     let PeerView { is_leading, is_caller_in_sync: is_in_sync, .. } = view;
     let answer = PeerAnswer { asked, leading_since, is_leading, has_manager: !view.lacks_manager, is_in_sync };
 
@@ -246,12 +254,12 @@ async fn ask_peer(
         return Ok(PeerView { is_leading: true, is_caller_in_sync: true, ..PeerView::default() });
     }
 
-    // A node that has lost its cluster may not know that this was promoted.
+    // A node that has lost its cluster may not know that the cluster was promoted.
     let follows = group.is_followed() && !is_out_of_touch(services) && remote.told_level() >= feature_level::REPLACED_LEADERS;
     let call = if follows { Call::WatchLeader(group.name.clone(), known) } else { Call::WatchPeer(group.name.clone(), known) };
     let view: PeerView = calls::exchange(&remote, &call, CALL_TIMEOUT).await?;
 
-    // The rest of its cluster may be sound.
+    // The node that answers may be cut off while the rest of its cluster is healthy, so another node is tried after a while.
     if !view.lacks_manager {
         *lacks_manager_since = None;
         remote.abandon_left_nodes();
@@ -318,8 +326,8 @@ async fn watch_own_voter(services: &CcrServices) {
     }
 }
 
-/// While this node is out of touch with its cluster, asks the witness whether that renews the leader lease. Only a cluster manager with a
-/// quorum does.
+/// While this node is out of touch with its cluster, asks the witness whether the cluster renews the leader lease. Only a cluster manager
+/// with a quorum does.
 #[tandem_common::boxed]
 async fn watch_own_lease(services: &CcrServices) {
     loop {

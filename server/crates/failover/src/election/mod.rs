@@ -68,13 +68,15 @@ impl Reports {
     }
 }
 
-/// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
+/// Starts the task that runs the voter and the candidates whenever this node is the cluster manager.
 pub fn start(services: &CcrServices) {
     announcements::start(services);
     leader_watch::start(services);
-    let (services, mut contenders) = (services.clone(), Reconciler::restarting(&services.tasks, "lead"));
+
+    let services = services.clone();
+    let mut contenders = Reconciler::restarting(&services.tasks, "lead");
     services.tasks.clone().spawn("leads", async move {
-        let look = |state: &ClusterState| {
+        let reconcile = |state: &ClusterState| {
             let term = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty());
             if let Some(term) = term {
                 services.memory::<voting::Voters>().observe(&services, term);
@@ -84,7 +86,7 @@ pub fn start(services: &CcrServices) {
             services.memory::<Reports>().0.lock().retain(|id, _| contenders.keys().any(|wanted| wanted == id));
             if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }
         };
-        services.cluster.for_each_state(look).await;
+        services.cluster.for_each_state(reconcile).await;
     });
 }
 

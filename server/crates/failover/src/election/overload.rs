@@ -13,7 +13,7 @@ const ANSWERING_WAIT: Duration = Duration::from_secs(30);
 const ANSWER_LIFETIME: Duration = Duration::from_secs(12);
 /// The same once a connection is refused. That may be one node that restarts.
 const REFUSED_LIFETIME: Duration = Duration::from_secs(4);
-/// For how long overload is remembered. It ends as soon as it stops the writes, and a node that has just restarted knows nothing of it.
+/// For how long overload is remembered. The load drops once the writes stop, and a node that has just restarted knows nothing of it.
 const OVERLOAD_LIFETIME: Duration = Duration::from_secs(60);
 
 /// What a call to the other cluster of the pair has shown.

@@ -1,4 +1,4 @@
-//! Manual promotion of a group with automatic failover. It acquires the lead first, which guarantees that the old leader has stopped.
+//! Manual promotion of a group with automatic failover. It acquires the leader lease first, which proves that the old leader has stopped.
 
 use super::calls::{self, Call};
 use super::configure::CHANGE_LIMIT;
@@ -14,9 +14,9 @@ use tandem_state::lead::{Change, Phase, Record};
 
 /// How long a promoted group may take to get its lease.
 const OPEN_LIMIT: Duration = Duration::from_secs(20);
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A request's claim on the lead. If it is dropped before the group is promoted, the lead returns to the old leader.
+/// A request's claim on the leader lease. If it is dropped before the group is promoted, leadership returns to the old leader.
 pub(crate) struct Claim {
     services: CcrServices,
     id: String,
@@ -25,7 +25,8 @@ pub(crate) struct Claim {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        let (services, id) = (self.services.clone(), std::mem::take(&mut self.id));
+        let services = self.services.clone();
+        let id = std::mem::take(&mut self.id);
         if !self.is_automatic {
             return;
         }
@@ -37,7 +38,7 @@ impl Drop for Claim {
 }
 
 /// Returns once this cluster has won the group's next epoch; `None` if the group has no failover. A leader that can be reached releases
-/// the lead; otherwise its lease has to expire. With `accept_two_leaders` no voter is asked.
+/// its lease; otherwise the lease has to expire. With `accept_two_leaders` no voter is asked.
 ///
 /// # Errors
 /// The group is being promoted already; 503 if there is no quorum.
@@ -46,23 +47,28 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
     let state = services.cluster.state();
     let Some(candidacy) = state.candidacy(name) else { return Ok(None) };
     state.followed_group(name)?;
-    let (record, id) = (candidacy.record(), &candidacy.lead.id);
+    let record = candidacy.record();
+    let id = &candidacy.lead.id;
     if candidacy.lead.is_claimed && !request.accept_two_leaders && !request.takes_up_claim {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is being promoted already") });
     }
+
     let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };
     if !claim.is_automatic {
         return Ok(Some(claim));
     }
+
     if request.accept_two_leaders {
         log::warn!(group = name, "the leader lease is taken without the voters, on request; two clusters may take writes");
         commit(services, context, id, Change::Force).await?;
         return Ok(Some(claim));
     }
+
     let clones = status(services, context, name).await.map(|status| status.report.clones).unwrap_or_default();
     if let Some(clones) = clones.iter().find(|clones| clones.cluster == candidacy.me) {
         return Err(copies::cloned(record, clones));
     }
+
     commit(services, context, id, Change::Claim(true)).await?;
     let waiting = background(record.terms.binding() * 2 + ClusterService::STALE_NODE_LIMIT);
     let is_won = |state: &ClusterState| {
@@ -73,6 +79,8 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
         }
         (candidacy.is_holder() && candidacy.is_settled() && candidacy.record().phase != Phase::Released).then_some(true)
     };
+
+    // Asking the leader only saves the wait for its lease to expire. The election decides, so this future never completes.
     let ask_to_yield = async {
         if let Err(error) = ask_to_yield(services, &waiting, record, candidacy.me).await {
             log::info!(group = name, %error, "the leader has not released its lease, so the lease has to expire");
@@ -83,7 +91,9 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
         won = services.cluster.wait_for(&waiting, is_won) => won,
         never = ask_to_yield => never,
     };
-    let (leader, witness) = (record.name_of(candidacy.other()), &record.terms.witness.name);
+
+    let leader = record.name_of(candidacy.other());
+    let witness = &record.terms.witness.name;
     let reason = format!(
         "replication group [{name}] was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
          does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]"
@@ -100,16 +110,17 @@ async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record
     }
 }
 
-/// Returns when this cluster holds the lead of a group that it has promoted under `claim`.
+/// Returns when this cluster holds the leader lease of a group that it has promoted under `claim`.
 #[tandem_common::boxed]
 pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
-    let (services, context) = (&claim.services, background(OPEN_LIMIT));
+    let services = &claim.services;
+    let context = background(OPEN_LIMIT);
     if !claim.is_automatic {
-        // Failover was only observing, so the old leader was not stopped. The lead is meaningless now, so switch failover off.
+        // Failover was only observing, so the old leader was not stopped. The leader lease is meaningless now, so switch failover off.
         return commit(services, &context, &claim.id, Change::ForceOff).await.map(drop);
     }
     let is_confirmed = || services.cluster.state().candidacy(name).is_none_or(|candidacy| services.cluster.lead_left(candidacy).is_ok());
-    if !wait_until(LOOK_INTERVAL, context.remaining(), is_confirmed).await {
+    if !wait_until(POLL_INTERVAL, context.remaining(), is_confirmed).await {
         let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its leader lease in time");
         return Err(Error::Timeout { reason });
     }

@@ -1,4 +1,4 @@
-//! Lets a leader whose standby has fallen silent in a switchover keep the lead, by winning a later epoch.
+//! Lets a leader whose standby has fallen silent in a switchover remain the leader, by winning a later epoch.
 //!
 //! The standby may have been told to go ahead. A later epoch shows that it has not won, or that a quorum has replaced it since.
 
@@ -19,7 +19,7 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Default)]
 struct SilentSince(Mutex<BTreeMap<String, (String, u64)>>);
 
-/// How far the lead is reclaimed.
+/// The progress of reclaiming the leader lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reclaim {
     /// The other cluster is heard, or the group has no automatic failover.
@@ -37,7 +37,8 @@ pub(crate) fn is_peer_silent(services: &CcrServices, candidacy: Candidacy<'_>, w
 
 /// Whether the standby is silent, while a switchover to it stops the writes of this cluster.
 pub(super) fn is_switchover_deserted(services: &CcrServices, candidacy: Candidacy<'_>, waited: Duration) -> bool {
-    let (state, group) = (services.cluster.state(), candidacy.record().group.as_str());
+    let state = services.cluster.state();
+    let group = candidacy.record().group.as_str();
     let is_fenced =
         state.operations.running().any(|operation| operation.is_fence() && operation.scope.group().is_some_and(|name| name == group));
     is_fenced && state.followed_group(group).is_err() && is_peer_silent(services, candidacy, waited)
@@ -59,7 +60,7 @@ pub(crate) async fn reclaim(services: &CcrServices, group: &str, id: &str, waite
     }
 
     let is_first_epoch = record.epoch == first_silent_epoch(services, candidacy, id);
-    // A vote in a later epoch makes a holder stand again. The contender stands by itself after a release, and once the lease of a standby
+    // A vote in a later epoch makes a holder stand again. The candidate stands by itself after a release, and once the lease of a standby
     // that had won has expired.
     let is_open = candidacy.is_holder() && record.phase == Phase::Open && !candidacy.lead.is_yielding;
     if is_open && is_first_epoch && candidacy.vote.epoch == record.epoch {

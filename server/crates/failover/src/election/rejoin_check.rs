@@ -1,4 +1,4 @@
-//! Checks, before a takeover, that the leader could follow this cluster afterwards. Nothing uses that direction until then.
+//! Checks, before a failover, that the leader could follow this cluster afterwards. Nothing uses that direction until then.
 
 use super::calls::{self, Call, Configuration};
 use super::configure::{check_consent, is_among};
@@ -34,7 +34,8 @@ pub(crate) async fn check_rejoin(services: &CcrServices, group: &Group, limit: D
 fn check_own_consents(state: &ClusterState, group: &Group) -> Result<()> {
     let allowed = ALLOWED_FOLLOWERS.get(state);
     if !allowed.is_empty() && !is_among(&group.peer, &allowed) {
-        let (name, here) = (&group.peer.name, &state.cluster_name);
+        let name = &group.peer.name;
+        let here = &state.cluster_name;
         return Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}] is not among [{ALLOWED_FOLLOWERS}] of [{here}]") });
     }
     if group.options.standby {

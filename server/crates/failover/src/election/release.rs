@@ -19,10 +19,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[tandem_common::boxed]
 pub(super) async fn before_shutdown(services: &CcrServices, context: &Context, group: &str) -> Result<()> {
     let refuse = |reason: &str| Err(Error::IllegalState { reason: reason.to_owned() });
+
     let record = services.cluster.state().leads.record(group).cloned().ok_or_else(|| configure::no_failover(group))?;
     if record.terms.maintenance_until(clock::wall_millis()).is_some() {
         return refuse("automatic failover is suspended for maintenance");
     }
+
     // The standby may be stopped at the same time, so only its next request counts.
     let began = clock::lease_now();
     let fitness = || services.memory::<PeerConditions>().fitness(&record).filter(|(_, heard)| *heard > began).map(|(fitness, _)| fitness);
@@ -38,6 +40,7 @@ pub(super) async fn before_shutdown(services: &CcrServices, context: &Context, g
     if !is_in_sync || fitness().is_none_or(|fitness| fitness == StandbyFitness::Unfit) {
         return refuse("the standby is not ready to take over");
     }
+
     log::info!(group, to = record.name_of(candidacy.other()), "handing over, because this cluster shuts down");
     commit(services, context, &record.id, Change::Yield(record.epoch)).await.map(drop)
 }

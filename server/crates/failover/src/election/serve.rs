@@ -1,4 +1,4 @@
-//! Serves the failover calls of other clusters: votes, and requests from the other contender.
+//! Serves the failover calls of other clusters: votes, and requests from the other candidate.
 
 use super::calls::{self, Call, Configuration};
 use super::requests::{AcceptAnnouncement, RequestVote, ask_manager};
@@ -25,7 +25,9 @@ pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> 
     let Subject::RemoteCluster { uuid, name } = &context.subject else {
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     };
-    let (caller, state) = (Peer { uuid: uuid.clone(), name: name.clone() }, services.cluster.state());
+    let caller = Peer { uuid: uuid.clone(), name: name.clone() };
+    let state = services.cluster.state();
+
     let record = match calls::read::<Call>(call)? {
         Call::Voter(request) => {
             request.record.check()?;
@@ -65,7 +67,7 @@ pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> 
     to_bytes(&record)
 }
 
-/// Keeps the caller from taking a failure within this cluster for one of its connection, which it may be unable to open again.
+/// Keeps the caller from mistaking a failure within this cluster for a failure of its connection, which it may be unable to open again.
 fn not_the_link(error: Error) -> Error {
     if error.is_unreachable_or_timeout() { Error::ClusterManagerNotDiscovered { reason: error.to_string() } } else { error }
 }
@@ -75,7 +77,9 @@ fn allow_as_witness(state: &ClusterState, caller: &Peer) -> Result<()> {
     if allowed.is_empty() || configure::is_among(caller, &allowed) {
         return Ok(());
     }
-    let (name, uuid, here) = (&caller.name, &caller.uuid, &state.cluster_name);
+    let name = &caller.name;
+    let uuid = &caller.uuid;
+    let here = &state.cluster_name;
     Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{WITNESS_ALLOWED_CLUSTERS}] of [{here}]") })
 }
 
@@ -90,14 +94,18 @@ fn require_peer(state: &ClusterState, caller: &Peer, group: &str) -> Result<()> 
 
 async fn configured(services: &CcrServices, context: &Context, caller: &Peer, asked: Configuration) -> Result<Option<Arc<Record>>> {
     let Configuration { group, terms, user, is_dry_run, tries_rejoin } = asked;
-    let (state, own) = (services.cluster.state(), background(configure::CHANGE_LIMIT));
+    let state = services.cluster.state();
+    let own = background(configure::CHANGE_LIMIT);
     if !is_dry_run || tries_rejoin {
         require_peer(&state, caller, &group)?;
     }
+
     if terms.mode == Mode::Off {
         return if is_dry_run { Ok(None) } else { configure::as_holder(services, &own, &group, terms, None).await };
     }
-    let (leader_role, user) = (roles::leader_role(terms.roles.as_ref()), user.as_bytes());
+
+    let leader_role = roles::leader_role(terms.roles.as_ref());
+    let user = user.as_bytes();
     {
         let follower = Follower::of(&services.access, context, &leader_role, user)?;
         follower.require_listing()?;
@@ -105,10 +113,14 @@ async fn configured(services: &CcrServices, context: &Context, caller: &Peer, as
             follower.require(VALIDATE, &state.group(&group)?.rule.pattern)?;
         }
     }
+
     // After a failover this cluster follows under the other role, so the user must have that here too.
-    if let Some(both) = terms.roles.as_ref().filter(|_| terms.rejoin) {
+    if terms.rejoin
+        && let Some(both) = &terms.roles
+    {
         Follower::of(&services.access, context, &both.follower, user)?;
     }
+
     let calling_back = async {
         if !tries_rejoin {
             return Ok(());
@@ -119,20 +131,24 @@ async fn configured(services: &CcrServices, context: &Context, caller: &Peer, as
     let (witness_alias, called_back) = tokio::join!(configure::check_here(services, caller, &terms.witness), calling_back);
     let witness_alias = witness_alias?;
     called_back?;
+
     if is_dry_run { Ok(None) } else { configure::as_holder(services, &own, &group, terms, Some(witness_alias)).await }
 }
 
-/// Stops the writes of a group for a planned switch, and returns the record that releases the lead.
+/// Stops the writes of a group for a switchover, and returns the record that releases the leader lease.
 async fn released(services: &CcrServices, caller: &Peer, group: &str) -> Result<Arc<Record>> {
     let state = services.cluster.state();
     require_peer(&state, caller, group)?;
     let candidacy = state.candidacy(group).ok_or_else(|| configure::no_failover(group))?;
     copies::refuse_cloned(candidacy.vote, &caller.uuid)?;
-    let (context, epoch) = (background(configure::CHANGE_LIMIT), candidacy.record().epoch);
+
+    let context = background(configure::CHANGE_LIMIT);
+    let epoch = candidacy.record().epoch;
     if candidacy.is_holder() && candidacy.record().phase == Phase::Open {
         log::info!(group, to = caller.name, "handing over the leader lease of a replication group");
         commit(services, &context, &candidacy.lead.id, Change::Yield(epoch)).await?;
     }
+
     let is_over = |record: &&Arc<Record>| record.epoch > epoch || record.phase != Phase::Open || record.holder == caller.uuid;
     let record = services.cluster.wait_for(&context, |state| state.leads.record(group).filter(is_over).cloned()).await;
     record.ok_or_else(|| Error::Timeout { reason: format!("the leader lease of replication group [{group}] was not released in time") })

@@ -34,9 +34,11 @@ pub async fn hand_over(services: &CcrServices, limit: Duration) {
     if led.is_empty() {
         return;
     }
+
     let context = Context::with_timeout(Subject::Node, ACTION, limit);
     clock::sleep(SIGNAL_SPREAD).await;
     let stopping = stopping_nodes(services).await;
+
     // An overloaded node may miss a probe, which must not cause a handover.
     let may_have_quorum = state.nodes.values().any(|node| node.is_manager_eligible() && !stopping.contains(&node.id));
     let probe = || services.cluster.has_quorum_without(&stopping);
@@ -61,7 +63,8 @@ async fn hand_over_group(services: &CcrServices, context: &Context, group: &str)
     }
 }
 
-/// Tells the leaders that continue without their standby not to wait for this cluster, if it cannot confirm writes without this node.
+/// Tells the leaders that may fall back to asynchronous replication not to wait for this cluster, if it cannot confirm writes without this
+/// node.
 #[tandem_common::boxed]
 pub async fn tell_leaders(services: &CcrServices) {
     let state = services.cluster.state();

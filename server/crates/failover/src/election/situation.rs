@@ -47,7 +47,8 @@ pub(super) async fn fence(services: &CcrServices, group: &str) {
 }
 
 async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
-    let (state, context) = (services.cluster.state(), background(ASK_LIMIT));
+    let state = services.cluster.state();
+    let context = background(ASK_LIMIT);
     let is_active = |index: &IndexMetadata| has_all_primaries(&state, index);
     if !state.groups.get(group).is_some_and(|group| open_members(&state, group).into_iter().all(is_active)) {
         return false;

@@ -58,6 +58,7 @@ pub(crate) async fn report(services: &CcrServices, name: &str, since: Option<Ins
         let is_outdated = claims_sync && report.witness_answer_age.zip(age_max).is_some_and(|(age, age_max)| age > age_max);
         (report, is_outdated)
     };
+
     let (mut report, is_outdated) = poll_until(POLL_INTERVAL, WITNESS_TIMEOUT, ask, |(_, is_outdated)| !is_outdated).await;
     if is_outdated {
         report.voters.insert(witness.clone(), Some("no reply in time".to_owned()));

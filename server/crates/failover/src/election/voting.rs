@@ -10,7 +10,7 @@ use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::lead::{Candidacy, Change, Mode, Record};
 
-/// The maximum commit rounds per request. Unless it races with others, it stores a record, a vote and what it shows of copies.
+/// The maximum commit rounds per request. Without a race, a request stores a record, a vote and what it reveals about incarnations.
 const ROUNDS_MAX: usize = 8;
 
 /// The Raft term of this cluster manager, and its voters by the id of the record. Another manager may have granted leases between two
@@ -22,7 +22,8 @@ impl Voters {
     /// Passes the lead records to the voters, so that a new cluster manager starts its wait at its election, not at the first request.
     pub(super) fn observe(&self, services: &CcrServices, term: u64) {
         self.with(term, |voters| {
-            let (state, now) = (services.cluster.state(), clock::lease_now());
+            let state = services.cluster.state();
+            let now = clock::lease_now();
             voters.retain(|id, _| state.leads.votes.contains_key(id));
             for (id, vote) in state.leads.votes.iter().filter(|(_, vote)| vote.record.terms.mode != Mode::Off) {
                 voter(voters, id).observe(&vote.record, now);
@@ -36,7 +37,7 @@ impl Voters {
         self.with(term, |voters| voters.get(&record.id).is_some_and(is_free)).unwrap_or(false)
     }
 
-    /// Whether the voter has heard the incarnation of the other contender that it has stored.
+    /// Whether the voter has heard the incarnation of the other candidate that it has stored.
     pub(super) fn hears_other(&self, term: u64, candidacy: Candidacy<'_>) -> bool {
         self.with(term, |voters| voters.get(&candidacy.lead.id).is_some_and(|voter| voter.has_heard(candidacy.vote, candidacy.other())))
             .unwrap_or(false)
@@ -61,13 +62,17 @@ fn voter<'a>(voters: &'a mut BTreeMap<String, Voter>, id: &str) -> &'a mut Voter
 /// # Errors
 /// This node is not the cluster manager; the caller is not a participant in the group.
 pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Request) -> Result<Reply> {
-    let (cluster, id) = (&services.cluster, &request.record.id);
+    let cluster = &services.cluster;
+    let id = &request.record.id;
+
     // Only the join says whether this cluster has started from a copy.
     if !cluster.is_member() {
         return Err(Error::ClusterManagerNotDiscovered { reason: "the cluster manager has not joined its cluster yet".into() });
     }
+
     request.record.check()?;
     services.memory::<PeerConditions>().hear(&cluster.state(), caller, request);
+
     let context = background(request.record.terms.call_limit());
     let deposed = || Error::ClusterManagerNotDiscovered { reason: "the cluster manager has changed".into() };
     for _ in 0..ROUNDS_MAX {
@@ -82,6 +87,7 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
             let own = state.presence(&cluster.local_node().http_address);
             Ok::<_, Error>(voter(voters, id).decide(vote, own.as_ref(), caller, request, arrived, clock::lease_now()))
         });
+
         match decision.ok_or_else(deposed)?? {
             Decision::Reply(reply) => {
                 if reply.is_granted && matches!(request.ask, Ask::Renew(_)) {
@@ -99,12 +105,16 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
 }
 
 fn log_copies(services: &CcrServices, record: &Record, change: &Change) {
-    let (state, group) = (services.cluster.state(), &record.group);
+    let state = services.cluster.state();
+    let group = &record.group;
     match change {
         Change::Know(uuid, known) => {
             let before = state.leads.votes.get(&record.id).and_then(|vote| vote.acquaintance.contenders.get(uuid));
-            let (cluster, address) = (record.name_of(uuid), &known.presence.address);
-            if let Some(barred) = known.clone.as_ref().filter(|_| before.is_some_and(|before| before.barred != known.barred)) {
+            let cluster = record.name_of(uuid);
+            let address = &known.presence.address;
+            if before.is_some_and(|before| before.barred != known.barred)
+                && let Some(barred) = &known.clone
+            {
                 log::error!(
                     group,
                     cluster,

@@ -1,7 +1,7 @@
 //! On a leader without a witness: asks the standby whether it was promoted, and stores the answer, which stops this cluster's writes.
 //!
-//! Only the answer to this cluster's own call counts, on its connection to the stored standby. A copy of the standby gives the same answer,
-//! so the leader also listens for calls from the standby, which end when that is promoted.
+//! Only the answer to this cluster's own call counts, on its connection to the stored standby. A clone of the standby gives the same
+//! answer, so the leader also listens for calls from the standby, which end when that is promoted.
 
 mod unreplicated;
 pub(crate) mod verdict;
@@ -35,7 +35,7 @@ const NODE_TIMEOUT: Duration = Duration::from_millis(500);
 const STANDBY_SILENCE: Duration = Duration::from_millis(2_500);
 /// The same once a clone is known, whose answers would turn any gap in the calls into a replacement.
 const SILENCE_BESIDE_CLONE: Duration = Duration::from_secs(60);
-/// A call that arrives this long after the answer was not sent before the promotion, nor by a node that had yet to hear of it.
+/// A call that arrives this long after the answer was sent after the promotion, by a node that has had time to hear of it.
 const IN_FLIGHT_MARGIN: Duration = Duration::from_secs(2);
 
 tandem_action::requests! {
@@ -110,9 +110,9 @@ impl Inquiry<'_> {
         let hold_left = (self.began + HOLD_TIMEOUT).saturating_duration_since(clock::now());
         let limit = if group.must_ask_standby() { hold_left } else { CALL_TIMEOUT };
         let view = clock::timeout(limit, describe(self.services, group)).await.and_then(Result::ok);
-        // A call that fails at the end of the hold does not take back what the standby has said a moment ago.
+        // A call that fails at the end of the hold does not cancel the standby's previous answer.
         let view = view.or(self.view_during_hold.take());
-        self.view_during_hold = view.clone().filter(|_| group.must_ask_standby());
+        self.view_during_hold = if group.must_ask_standby() { view.clone() } else { None };
         let is_promoted = view.as_ref().is_some_and(|view| verdict::is_promoted(state, group, view));
         if view.is_some() {
             self.promoted_since = is_promoted.then(|| self.promoted_since.unwrap_or_else(clock::now));

@@ -47,7 +47,7 @@ pub(crate) fn decide(state: &ClusterState, group: &Group, view: Option<&GroupVie
         Some(_) => match calls {
             StandbyCalls::GoOn => Some(PromotedStandby::Clone),
             StandbyCalls::Ended => Some(PromotedStandby::Successor(None)),
-            // The standby has called since the start, so it was following a moment ago.
+            // The standby has called since the start, so it was following until very recently.
             StandbyCalls::Unclear if is_holding && is_hold_over => stored,
             StandbyCalls::Unclear => return Verdict::AskAgain,
         },
