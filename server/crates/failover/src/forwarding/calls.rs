@@ -89,7 +89,7 @@ pub(super) async fn send(remote: &RemoteCluster, group: &Group, call: Call, limi
 /// Makes a call that the request can do without. While the other cluster is away, only one request in a while waits for it.
 #[tandem_common::boxed]
 pub(super) async fn send_if_there(services: &CcrServices, group: &Group, call: Call) -> Result<Reply> {
-    let note = |at: Option<Instant>| *services.memory::<Unanswered>().0.lock() = at;
+    let set_unanswered = |at: Option<Instant>| *services.memory::<Unanswered>().0.lock() = at;
     let last = *services.memory::<Unanswered>().0.lock();
     let remote = match last {
         None => connection(services, group).await,
@@ -97,16 +97,18 @@ pub(super) async fn send_if_there(services: &CcrServices, group: &Group, call: C
             return Err(Error::unreachable(format!("cluster [{}] does not answer", group.peer.name)));
         }
         Some(_) => {
-            note(Some(clock::now()));
-            reach(services, group).await.inspect(|_| note(None))
+            set_unanswered(Some(clock::now()));
+            reach(services, group).await.inspect(|_| set_unanswered(None))
         }
     };
+
     let outcome = match remote {
         Ok(remote) => send(&remote, group, call, OPTIONAL_LIMIT).await,
         Err(error) => Err(error),
     };
+
     if outcome.as_ref().is_err_and(Error::is_unreachable_or_timeout) {
-        note(Some(clock::now()));
+        set_unanswered(Some(clock::now()));
     }
     outcome
 }

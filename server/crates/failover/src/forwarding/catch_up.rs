@@ -1,7 +1,7 @@
 //! Makes the standby show the result of a change or a refresh, since the client's next request may arrive there.
 //!
 //! The leader says what there is to show: with its reply to a forwarded request, and else by a call of its own. The wait is short, and a
-//! standby that is not there in time costs the client only a warning.
+//! standby that does not catch up in time costs the client only a warning.
 
 use super::calls::{self, Call};
 use super::{Kind, Purpose, Role};
@@ -26,7 +26,7 @@ const LIMIT: Duration = Duration::from_secs(4);
 /// How long a change waits for the shards of its indices. Reads go to the leader until they are there.
 const COPY_WAIT: Duration = Duration::from_secs(2);
 /// The pause between two comparisons of the metadata.
-const LOOK_INTERVAL: Duration = Duration::from_millis(40);
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
 /// What a standby needs to show the result of a request. Indices are named by their UUIDs in the leader.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -55,14 +55,16 @@ impl CatchUp {
         if !purpose.is_change() && purpose.kind != Kind::Refresh {
             return None;
         }
+
         let state = services.cluster.state();
         let (members, _) = purpose.resolve(&state, group);
         if purpose.is_change() {
             return Some(CatchUp::Metadata(members.iter().map(|index| index.uuid.clone()).collect()));
         }
+
         // What the leader writes without its synchronous follower may take long to get there.
-        let is_in_step = |index: &&Arc<IndexMetadata>| !group.options.synchronous || state.is_follower_complete(index, &group.peer.uuid);
-        let indices: Vec<&Arc<IndexMetadata>> = members.iter().filter(is_in_step).collect();
+        let is_in_sync = |index: &&Arc<IndexMetadata>| !group.options.synchronous || state.is_follower_complete(index, &group.peer.uuid);
+        let indices: Vec<&Arc<IndexMetadata>> = members.iter().filter(is_in_sync).collect();
         let checkpoints = group::checkpoints(services, &state, &indices).await.ok()?;
         (!checkpoints.is_empty()).then_some(CatchUp::Operations(checkpoints))
     }
@@ -73,14 +75,17 @@ impl CatchUp {
     /// The group is paused, or the time is up.
     #[tandem_common::boxed]
     pub(super) async fn reach(&self, services: &CcrServices, name: &str) -> Result<()> {
-        let (state, context) = (services.cluster.state(), Context::with_timeout(Subject::Node, ACTION, LIMIT));
+        let state = services.cluster.state();
+        let context = Context::with_timeout(Subject::Node, ACTION, LIMIT);
         let group = state.followed_group(name)?;
         let is_shown = match self {
             _ if group.is_paused() => false,
             CatchUp::Metadata(indices) => clock::timeout(LIMIT, await_metadata(services, &context, name, indices)).await == Some(true),
             CatchUp::Operations(shards) => clock::timeout(LIMIT, refresh(services, &context, group, shards)).await == Some(true),
         };
-        let (here, there) = (&state.cluster_name, &group.peer.name);
+
+        let here = &state.cluster_name;
+        let there = &group.peer.name;
         // Not a timeout, after which the caller would drop its connection.
         let late = || Error::UnavailableShards { reason: format!("cluster [{here}] has not caught up with its leader [{there}] yet") };
         is_shown.then_some(()).ok_or_else(late)
@@ -90,9 +95,10 @@ impl CatchUp {
 #[tandem_common::boxed]
 async fn await_metadata(services: &CcrServices, context: &Context, name: &str, indices: &[IndexUuid]) -> bool {
     let is_current = |outcome: &Result<bool>| matches!(outcome, Ok(true));
-    if !is_current(&poll_until(LOOK_INTERVAL, LIMIT, || metadata::is_current(services, context, name), is_current).await) {
+    if !is_current(&poll_until(POLL_INTERVAL, LIMIT, || metadata::is_current(services, context, name), is_current).await) {
         return false;
     }
+
     let waiting = context.within(COPY_WAIT.min(context.remaining() / 2));
     services.cluster.wait_for(&waiting, |state| are_copied(state, name, indices).then_some(())).await;
     let state = services.cluster.state();
@@ -109,7 +115,8 @@ fn are_copied(state: &ClusterState, group: &str, indices: &[IndexUuid]) -> bool 
 #[tandem_common::boxed]
 async fn refresh(services: &CcrServices, context: &Context, group: &Group, shards: &[(ShardKey, SeqNo)]) -> bool {
     let state = services.cluster.state();
-    let (followed, mut refreshing) = (followers(&state, &group.name), Vec::new());
+    let followed = followers(&state, &group.name);
+    let mut refreshing = Vec::new();
     for ((uuid, shard), checkpoint) in shards {
         match followed.get(uuid) {
             Some(index) if has_all_copies(&state, index) => {

@@ -1,4 +1,4 @@
-//! The consents and roles that a cluster must give another for the options of a group.
+//! The allowlist entries and roles that a cluster must give another for the options of a group.
 
 use crate::peers::calls::{self, GetMissing, Wanted};
 use crate::{election, forwarding};
@@ -42,7 +42,7 @@ pub(crate) fn lacking_consents(state: &ClusterState, peer: &Peer, options: &Grou
     needed.map(|(setting, _)| Consent { key: setting.key, granted: setting.get(state) }).filter(|consent| !is_given(consent)).collect()
 }
 
-/// Returns what either cluster lacks for a followed group with `forward_requests` to forward, now and once the two have changed places.
+/// Returns what either cluster lacks for a followed group with `forward_requests` to forward, now and once the two have swapped roles.
 #[tandem_common::boxed]
 pub(crate) async fn missing_for_forwarding(services: &CcrServices, group: &Group, limit: Duration) -> Vec<String> {
     if !group.options.forward_requests {
@@ -61,14 +61,17 @@ pub(crate) async fn missing_for_forwarding(services: &CcrServices, group: &Group
 /// Returns a sentence for each consent and role that `peer` lacks here.
 pub(crate) fn lacks_for(services: &CcrServices, peer: &Peer, options: &GroupOptions) -> Vec<String> {
     let state = services.cluster.state();
-    let (here, there) = (&state.cluster_name, &peer.name);
+    let here = &state.cluster_name;
+    let there = &peer.name;
     let consents = lacking_consents(&state, peer, options);
     let mut missing: Vec<String> =
         consents.iter().map(|consent| format!("[{}] of [{here}] does not name [{there}]", consent.key)).collect();
     if state.security.is_none() {
         return missing;
     }
-    let (roles, context) = (remote_roles(&state, &peer.uuid), Context::background(forwarding::ACTION));
+
+    let roles = remote_roles(&state, &peer.uuid);
+    let context = Context::background(forwarding::ACTION);
     // A role of the operator's own may allow the writes.
     if roles.is_subset(&default_remote_roles()) && (options.forward_writes || options.forward_requests) {
         missing.push(format!("[{here}] gives [{there}] no role that may write, such as [{FORWARDER_ROLE}]"));

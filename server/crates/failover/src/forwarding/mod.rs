@@ -58,12 +58,12 @@ pub struct Response {
     pub body: Bytes,
 }
 
-/// The part of this cluster in the group.
+/// The role of this cluster in the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
     Leads,
     Follows,
-    /// It is taking the lead or handing it over, or has lost it and does not follow yet.
+    /// It is acquiring leadership or handing it over, or has lost it and does not follow yet.
     Between,
 }
 

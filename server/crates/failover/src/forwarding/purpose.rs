@@ -10,7 +10,7 @@ use tandem_state::{ClusterState, IndexMetadata, index_names};
 /// The kinds of requests that are forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
-    /// Creates or changes indices or definitions. It runs in the leader.
+    /// Creates or changes indices or cluster metadata. It runs in the leader.
     Change,
     /// A change that deletes indices or data streams.
     Deletion,

@@ -65,7 +65,7 @@ pub async fn forward_read(
             _ if reach == Reach::Outside => return Ok(None),
             LeaderStatus::Leading if is_current => return Ok(None),
             status if is_left_behind && status != LeaderStatus::Leading => return Err(refusal_of_lost_node(services)),
-            // As far as this node knows, its own cluster leads. So it does not wait for word of the other.
+            // As far as this node knows, its own cluster leads. So it does not wait for an answer from the other.
             LeaderStatus::Unknown | LeaderStatus::Suspect if role == Role::Leads => return Ok(answer_with_warning(&state, context)),
             // The missing shards may be of the other indices.
             _ if reach == Reach::Mixed && local != LocalRead::Untried => return Ok(None),

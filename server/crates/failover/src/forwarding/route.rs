@@ -19,7 +19,7 @@ use tandem_state::ClusterState;
 use tandem_state::groups::Group;
 use tandem_state::view::SyncState;
 
-/// The pause between two looks for the leader.
+/// The poll interval while waiting for a leader.
 pub(super) const PAUSE: Duration = Duration::from_millis(100);
 /// A call lasts this much longer than its request, so that the other cluster's own error still reaches the client.
 const ANSWER_MARGIN: Duration = Duration::from_secs(2);
@@ -49,8 +49,11 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
             match calls::send_if_there(services, group, Call::run(services, purpose, request)).await {
                 Ok(reply) => finish(services, context, group, reply).await,
                 Err(error) => {
-                    let (leader, is_refresh) = (&group.peer.name, purpose.kind == Kind::Refresh);
-                    context.warnings.extend(is_refresh.then(|| format!("cluster [{leader}] was not refreshed: {error}")));
+                    let leader = &group.peer.name;
+                    let is_refresh = purpose.kind == Kind::Refresh;
+                    if is_refresh {
+                        context.warnings.extend([format!("cluster [{leader}] was not refreshed: {error}")]);
+                    }
                     Ok(None)
                 }
             }
@@ -79,10 +82,10 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
     loop {
         let state = services.cluster.state();
         let Some(group) = state.relaying_group().filter(|group| purpose.is_within(&state, group)) else { return Ok(None) };
-        let obstacle = match Role::of(services, context, group) {
+        let blocker = match Role::of(services, context, group) {
             Role::Leads => return Ok(None),
-            // In the end the handler refuses with the state of the lead. But it would let a former leader delete its own copy, and tell
-            // the client that an index is gone which the leader still has.
+            // In the end the handler refuses with the state of the leader lease. But it would let a former leader delete its own copy, and
+            // tell the client that an index is gone which the leader still has.
             Role::Between => {
                 was_between = true;
                 (purpose.kind == Kind::Deletion && serve::consents_to(&state, &group.peer)).then(|| {
@@ -102,9 +105,10 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
                 Err(why) => Some(why.to_owned()),
             },
         };
+
         let is_stranded = !group.is_followed() && services.leader_watch.is_rejoin_overdue(&services.cluster);
         if clock::now() + PAUSE >= until || is_stranded || services.leader_watch.status() == LeaderStatus::Partitioned {
-            return obstacle.map_or(Ok(None), |why| Err(not_done(group, &why)));
+            return blocker.map_or(Ok(None), |why| Err(not_done(group, &why)));
         }
         clock::sleep(PAUSE).await;
     }
@@ -140,7 +144,8 @@ async fn use_context(services: &CcrServices, context: &Context, group: &Group, c
 async fn finish(services: &CcrServices, context: &Context, group: &Group, reply: Reply) -> Result<Option<Response>> {
     match reply {
         Reply::Answered(response, wanted) => {
-            if let Some(wanted) = wanted.filter(|_| group.is_followed())
+            if group.is_followed()
+                && let Some(wanted) = wanted
                 && let Err(error) = wanted.reach(services, &group.name).await
             {
                 context.warnings.extend([error.to_string()]);
@@ -159,7 +164,8 @@ pub(super) fn limit(context: &Context) -> Duration {
 }
 
 fn not_done(group: &Group, why: &str) -> Error {
-    let (other, name) = (&group.peer.name, &group.name);
+    let other = &group.peer.name;
+    let name = &group.name;
     Error::UnavailableShards {
         reason: format!("the request belongs to cluster [{other}] of replication group [{name}], and nothing was done: {why}"),
     }

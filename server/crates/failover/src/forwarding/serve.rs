@@ -48,16 +48,19 @@ pub async fn answer<H: Handler>(
         Call::Run(purpose, request) => (purpose, *request),
         Call::CatchUp(wanted) => return wanted.reach(services, &group.name).await.and_then(|()| encode(&Reply::CaughtUp)),
     };
+
     require_forwarder(services, context, &state, &group.peer)?;
     if purpose.kind != Kind::Context && Role::of(services, context, group) != Role::Leads {
         return encode(&Reply::NotLeading);
     }
     refuse_outside(&state, group, &purpose)?;
+
     let user = match request.user.as_deref().map(|user| forwarded::admit(&services.access, context, user)).transpose() {
         Ok(user) => user.map(Arc::new),
         // After an error of the call itself, the standby might answer a read from its own copy.
         Err(error) => return encode(&Reply::Failed(error)),
     };
+
     let reply = match handler.run(Request { user, body: message.body, ..request }).await {
         Ok(response) if response.status < 300 => Reply::Answered(response, CatchUp::after(services, group, &purpose).await),
         Ok(response) => Reply::Answered(response, None),
@@ -101,7 +104,7 @@ pub(super) fn consents_to(state: &ClusterState, Peer { name, uuid }: &Peer) -> b
     ALLOWED_REQUEST_FORWARDERS.get(state).iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid))
 }
 
-/// Without the consent to a standby, the users of the two clusters are no longer the same.
+/// Without the allowlist entry for a standby, the users of the two clusters are no longer the same.
 fn require_consent(state: &ClusterState, peer: &Peer) -> Result<()> {
     let (Peer { name, uuid }, here) = (peer, &state.cluster_name);
     if consents_to(state, peer) {
@@ -117,7 +120,8 @@ fn refuse_outside(state: &ClusterState, group: &Group, purpose: &Purpose) -> Res
     if !purpose.is_change() || purpose.resolve(state, group).1.is_empty() {
         return Ok(());
     }
-    let (here, name) = (&state.cluster_name, &group.name);
+    let here = &state.cluster_name;
+    let name = &group.name;
     Err(Error::illegal_argument(format!(
         "in cluster [{here}], which leads, the request names indices outside replication group [{name}]; send it there"
     )))

@@ -26,6 +26,7 @@ pub(super) async fn change(services: &CcrServices, context: &Context, duration: 
     if state.candidacy(&group.name).is_none_or(|candidacy| candidacy.is_holder()) {
         return change_here(services, context, duration, mode).await;
     }
+
     let leader = ReachedPeer::connect(services, &group.peer).await.map_err(|error| {
         let name = &group.peer.name;
         Error::unreachable(format!(
@@ -33,6 +34,7 @@ pub(super) async fn change(services: &CcrServices, context: &Context, duration: 
         ))
     })?;
     let outcome: PairOperation = leader.run(context, PairTask::Maintenance(duration, mode)).await?;
+
     if mode == RunMode::Apply {
         let is_known = |now: &ClusterState| {
             (now.maintenance_until(&group.name, clock::wall_millis()).map(iso_time) == outcome.maintenance_until).then_some(())
@@ -57,6 +59,7 @@ pub(super) async fn change_here(
             format_time(DURATION_MAX)
         )));
     }
+
     let state = services.cluster.state();
     let group = permitted_group(services, context, &state)?;
     let Some(candidacy) = state.candidacy(&group.name).filter(|candidacy| candidacy.record().is_automatic()) else {
@@ -65,15 +68,18 @@ pub(super) async fn change_here(
             "The pair has no automatic failover, so it needs no maintenance window.".into(),
         ));
     };
+
     if let Err(blocked) = candidacy.open_epoch() {
         return Err(Error::UnavailableShards { reason: format!("the maintenance window was not changed: {}", candidacy.explain(blocked)) });
     }
+
     if duration.is_some() {
         election::maintenance::check_voters(services, context, candidacy).await?;
     }
     let until_millis = duration.map(|duration| clock::wall_millis() + duration.as_millis() as i64);
     let until = until_millis.map(iso_time);
     let effect = until.as_ref().map_or_else(|| "on".to_owned(), |until| format!("suspended until {until}; replication and fencing go on"));
+
     if mode == RunMode::Apply {
         election::maintenance::store(services, context, candidacy, until_millis).await?;
         return Ok(PairOperation {
@@ -81,6 +87,7 @@ pub(super) async fn change_here(
             ..PairOperation::new(PairOperationState::Done, format!("Automatic failover is {effect}."))
         });
     }
+
     let mut plan = PairOperation::new(PairOperationState::Planned, format!("Automatic failover will be {effect}."));
     if until.is_some() {
         plan.steps.push("The voters store the maintenance window.".to_owned());

@@ -34,7 +34,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(900);
 pub enum PairAction {
     /// The standby takes over, with or without the leader.
     Failover(FailoverRequest),
-    /// The two clusters change places without a loss.
+    /// The two clusters swap roles without data loss.
     Switchover(SwitchoverRequest),
     /// Suspends automatic failover for this long, or resumes it.
     Maintenance(Option<Duration>),

@@ -39,9 +39,11 @@ pub(super) async fn remove(services: &CcrServices, context: &Context, request: R
     let Some(other) = removal_steps::paired_with(state) else {
         return Ok(PairOperation::new(Done, format!("{} is neither the leader nor the standby of a pair.", state.cluster_name)));
     };
+
     let own = removal_steps::plan(services, context, false).await?;
     let keeps_link = own.record.keeps_link;
     let removal = Removal { services, context, state, request, mode, own, labels: ClusterLabels::new(state, other) };
+
     let peer = match ReachedPeer::connect(services, other).await {
         Ok(peer) => peer,
         Err(error) => return removal.alone(&error.to_string()).await,
@@ -104,7 +106,7 @@ impl Removal<'_> {
         follow_up(advice, standby, uuid, &[format!("req PUT /_cluster/settings --body {body}")])
     }
 
-    /// Takes a step in the other cluster, or without one here.
+    /// Takes a step in the other cluster, or in this one if `cluster` is `None`.
     async fn step(&self, cluster: Option<&ReachedPeer<'_>>, step: RemovalStep) -> Result<Vec<Remedy>> {
         let outcome = match cluster {
             Some(peer) => peer.run(self.context, PairTask::Remove(step)).await,
@@ -117,6 +119,7 @@ impl Removal<'_> {
         let keeps_link = theirs.record.keeps_link;
         self.own.record.keeps_link = keeps_link;
         let (leader_name, standby_name) = self.names();
+
         if self.mode == RunMode::DryRun {
             let leaders_plan = if self.own.record.is_standby { &theirs } else { &self.own };
             let mut plan = self.new_plan(format!("{standby_name} stops being the standby of {leader_name}."));
@@ -128,6 +131,8 @@ impl Removal<'_> {
             plan.steps.extend(unlink::plan(self.state, &self.own.record).1);
             return Ok(plan);
         }
+
+        // `None` stands for this cluster.
         let (leader, standby) = if self.own.record.is_standby { (Some(peer), None) } else { (None, Some(peer)) };
         self.step(leader, RemovalStep::Begin { is_standby: false, keeps_link }).await?;
         self.step(standby, RemovalStep::Begin { is_standby: true, keeps_link }).await?;
@@ -135,7 +140,9 @@ impl Removal<'_> {
         self.step(standby, RemovalStep::Detach(self.request)).await?;
         self.step(leader, RemovalStep::Detach(self.request)).await?;
         removal_steps::store_both_detached(self.services, self.context).await.map_err(|error| interrupted(&error))?;
+
         let mut outcome = PairOperation::new(Done, format!("The pair is removed. {leader_name} takes the writes, and has no standby."));
+        // The other cluster unlinks first, because the call to it needs this cluster's connection.
         outcome.follow_up.extend(self.step(Some(peer), RemovalStep::Unlink).await?);
         outcome.follow_up.extend(self.step(None, RemovalStep::Unlink).await?);
         outcome.follow_up.push(self.how_to_reuse_standby());
@@ -149,6 +156,7 @@ impl Removal<'_> {
         let lacks_quorum =
             candidacy.is_some_and(|candidacy| self.services.cluster.lead_left(candidacy).is_err() || self.own.witness.is_none());
         self.own.record.is_forced |= lacks_quorum;
+
         let mut plan = self.plan_alone(why);
         if lacks_quorum && !self.request.accept_two_leaders {
             plan.must_accept.push(Acceptance::TwoLeaders);
@@ -156,6 +164,7 @@ impl Removal<'_> {
         if self.mode == RunMode::DryRun {
             return Ok(plan);
         }
+
         let here = &self.labels.here;
         let other = &self.labels.peer;
         if !plan.must_accept.is_empty() {
@@ -165,6 +174,7 @@ impl Removal<'_> {
                 "the removal needs cluster [{other}]: {why}. To take only [{here}] out of the pair, set [{fields}]"
             )));
         }
+
         removal_steps::store(self.services, self.context, self.own.record.clone()).await?;
         if let Some(candidacy) = candidacy {
             election::switch_off(self.services, self.context, &candidacy.record().group, lacks_quorum)
@@ -175,6 +185,7 @@ impl Removal<'_> {
         if unlink::revokes_peer(self.state, &self.own.record) {
             revocation::revoke(self.services, self.context, &self.own.record.peer.uuid).await.map_err(|error| interrupted(&error))?;
         }
+
         let mut outcome = PairOperation::new(Done, format!("{here} has left its pair with {other}."));
         outcome.follow_up = self.step(None, RemovalStep::Unlink).await?;
         let advice = format!(
@@ -190,6 +201,7 @@ impl Removal<'_> {
         let record = &self.own.record;
         let other = &self.labels.peer;
         let mut plan = self.new_plan(format!("{here} leaves the pair without {other}: {why}."));
+
         if !record.are_both_detached {
             plan.must_accept.extend((!self.request.accept_data_loss).then_some(Acceptance::DataLoss));
             if record.is_standby {
@@ -206,6 +218,7 @@ impl Removal<'_> {
                 plan.warnings.push("Point all clients at the cluster that has led last, and at no other.".to_owned());
             }
         }
+
         plan.steps.extend(self.own.witness.iter().map(|witness| format!("{witness} stops trusting {here}.")));
         plan.steps.extend(self.own.unlinking.iter().cloned());
         if unlink::revokes_peer(self.state, record) {

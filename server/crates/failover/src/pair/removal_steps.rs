@@ -1,4 +1,4 @@
-//! One cluster's part in the removal of its pair. Every step bears repeating.
+//! One cluster's part in the removal of its pair. Every step is idempotent.
 
 use super::{follow_up, unlink};
 use crate::election::dismissal;
@@ -94,7 +94,7 @@ fn lead_record<'a>(state: &'a ClusterState, removal: &PairRemoval) -> Option<&'a
     Some(&state.leads.votes.get(removal.lead_id.as_ref()?)?.record)
 }
 
-/// An open witness has no trust to remove.
+/// A witness without security has no trust to remove.
 fn dismissal_by_hand(state: &ClusterState, lead: &Record, why: &Error) -> Option<Remedy> {
     let witness = &lead.terms.witness.name;
     let command = |cluster: &Peer| format!("req DELETE {}", quoted(&format!("/_plugins/_security/api/remote_clusters/{}", cluster.uuid)));
@@ -152,17 +152,20 @@ async fn detach(services: &CcrServices, context: &Context, accepted: RemovalRequ
     let is_failover_off =
         |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none()).then_some(());
     services.cluster.wait_for(&context.within(APPLY_TIMEOUT), is_failover_off).await;
+
     let before = services.cluster.state();
     let Some(group) = before.standby_group() else { return Ok(()) };
     let members = if group.is_followed() { before.members_of(group) } else { Vec::new() };
     let uuids = members.iter().map(|index| index.uuid.clone()).collect();
     let op_terms = retired::highest_op_terms(services, context, uuids).await;
+
     // Unless the loss is accepted, a leader takes this step only after its standby has.
     let release = if accepted.accept_data_loss {
         Some(FenceRelease::DataLossAccepted)
     } else {
         (!group.is_followed()).then_some(FenceRelease::PeerDecided)
     };
+
     let after = commit(services, context, RemovePair::Detach { op_terms, release }).await?;
     log::info!(peer = group.peer.name, "this cluster has left its pair");
     // The leader's writes wait for this cluster until it is told, so that comes before the leases.
@@ -185,6 +188,7 @@ async fn remove_links(services: &CcrServices, context: &Context, state: &Cluster
     if state.standby_group().is_some() {
         return Err(changed());
     }
+
     let mut left = Vec::new();
     if let Some(lead) = lead_record(state, &removal) {
         let ended = (lead.terms.mode == Mode::Off && !removal.is_forced).then(|| Arc::clone(lead));
@@ -192,6 +196,7 @@ async fn remove_links(services: &CcrServices, context: &Context, state: &Cluster
             left.extend(dismissal_by_hand(state, lead, &error));
         }
     }
+
     let (command, _) = unlink::plan(&services.cluster.state(), &removal);
     commit(services, context, command).await?;
     Ok(left)

@@ -37,6 +37,7 @@ async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: 
             reason: format!("cluster [{}] is in no pair with cluster [{}]", state.cluster_name, caller.name),
         });
     }
+
     let is_secured = standby::check_cluster(services, &state, caller)?;
     let subject = match call.user {
         _ if !is_secured => Subject::Everyone,
@@ -45,6 +46,7 @@ async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: 
     };
     let context = &Context { subject, action: PROTECT, ..context.clone() };
     access::require_cluster(&services.access, context, &[PROTECT.0])?;
+
     let change = AuditedChange::from_peer(&state, context, PROTECT);
     let (operation, mode) = match &call.task {
         PairTask::Failover(_, mode) => ("failover", *mode),
@@ -57,6 +59,7 @@ async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: 
     if mode == RunMode::DryRun {
         change.trail().mark_dry_run();
     }
+
     let result = run(services, context, call.task).await;
     change.end_with(&result);
     result

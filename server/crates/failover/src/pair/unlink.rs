@@ -29,6 +29,7 @@ pub(super) fn find_links(state: &ClusterState, group: &Group, connections: &[Con
     let leader_alias = group.is_followed().then_some(&group.rule.leader_alias);
     removal.peer_aliases.extend(aliases_for(connections, &group.peer, leader_alias));
     removal.keeps_link = has_other_use(state, &group.peer, &removal.peer_aliases);
+
     if let Some(record) = state.leads.record(&group.name) {
         let witness = &record.terms.witness;
         let aliases = aliases_for(connections, witness, group.options.failover.as_ref().and_then(|failover| failover.witnesses.first()));
@@ -71,6 +72,7 @@ pub(super) fn plan(state: &ClusterState, removal: &PairRemoval) -> (RemovePair, 
     let mut allowlists = vec![&STANDBY_ALLOWED_CLUSTERS, &ALLOWED_REQUEST_FORWARDERS];
     let mut aliases: Vec<&String> = removal.witness_aliases.iter().collect();
     let mut trust = None;
+
     if removal.keeps_link {
         steps.push(format!("{here} keeps its connection to {other} and its trust, because other replication between the two needs them."));
     } else {
@@ -78,15 +80,18 @@ pub(super) fn plan(state: &ClusterState, removal: &PairRemoval) -> (RemovePair, 
         aliases.extend(&removal.peer_aliases);
         trust = withdraw_trust(state, &removal.peer, &mut steps);
     }
+
     allowlists.retain(|list| allowlists::withdraw(state, list, &[&removal.peer], &mut update));
     if !allowlists.is_empty() {
         steps.push(format!("{here} takes {other} out of its allowlists for replication."));
     }
+
     for alias in aliases {
         if reset(state, &format!("cluster.remote.{alias}."), &mut update) {
             steps.push(format!("{here} removes its connection {alias}."));
         }
     }
+
     if other_leader_aliases(state).next().is_none() && reset(state, DELETE_WITH_LEADER.key, &mut update) {
         steps.push(format!("{here} resets {DELETE_WITH_LEADER}."));
     }

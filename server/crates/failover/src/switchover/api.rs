@@ -30,6 +30,7 @@ pub async fn submit_request(services: &CcrServices, context: &Context, request: 
     if let Some(running) = attached(services, context, &state, &request)? {
         return Ok(stored(running));
     }
+
     let begun = async {
         let planned = plan::plan(services, context, &state, &request).await?;
         if request.dry_run || planned.operation.steps.is_empty() {
@@ -40,6 +41,7 @@ pub async fn submit_request(services: &CcrServices, context: &Context, request: 
         let state = submit(&services.cluster, OperationCommand::Begin(operation)).await?;
         state.operations.get(&id).cloned().map(stored)
     };
+
     match begun.await {
         // The same request may have been sent twice at once.
         Err(error) => attached(services, context, &services.cluster.state(), &request)?.map(stored).ok_or(error),
@@ -63,13 +65,15 @@ fn attached(services: &CcrServices, context: &Context, state: &ClusterState, req
 
 /// Returns the operations on indices that the caller may ask about, newest first.
 pub fn list(services: &CcrServices, context: &Context) -> Vec<Arc<Operation>> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     state.operations.all.iter().rev().filter(|operation| operation.scope.names().iter().all(|name| is_shown(name))).cloned().collect()
 }
 
-/// Returns the names of the groups that followers have left their definitions of here, as far as the caller may ask about them.
+/// Returns the names of the groups whose definitions followers have stored here, as far as the caller may ask about them.
 pub fn remembered_groups(services: &CcrServices, context: &Context) -> Vec<String> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let groups = state.operations.definitions.iter().map(|(_, definition)| &definition.group);
     let mut names: Vec<String> = groups.filter(|group| is_shown(&group.rule.pattern)).map(|group| group.name.clone()).collect();
     names.sort_unstable();
@@ -88,8 +92,10 @@ pub async fn get(services: &CcrServices, context: &Context, id: &str, waits: boo
         // Another node may have just stored it.
         state = services.cluster.read_index(context).await?;
     }
+
     let mut seen = Arc::clone(state.operations.get(id)?);
     roles::require_each(services, context, context.action.0, &seen.scope.names())?;
+
     if waits {
         let has_ended = |state: &ClusterState| {
             seen = Arc::clone(state.operations.get(id).ok()?);
@@ -100,7 +106,7 @@ pub async fn get(services: &CcrServices, context: &Context, id: &str, waits: boo
     Ok(seen)
 }
 
-/// Cancels an operation, and waits until it has ended. What its steps have done stays, except that writes go on.
+/// Cancels an operation, and waits until it has ended. What its steps have done stays, except that writes resume.
 ///
 /// # Errors
 /// As [`get`]; the promotion may be under way, and `force` is not set.
@@ -144,21 +150,26 @@ pub async fn allow(services: &CcrServices, context: &Context, cluster_uuid: Stri
     submit(&services.cluster, OperationCommand::Allow(cluster_uuid, consent)).await.map(drop)
 }
 
-/// Requires what a cluster's user needs for the steps of `operation`, so that none fails for it after writes have stopped.
+/// Requires what a cluster's user needs for the steps of `operation`, so that no step fails for a missing permission after writes have
+/// stopped.
 pub(super) fn require_steps(services: &CcrServices, context: &Context, operation: &Operation) -> Result<()> {
-    let (names, use_roles) = (operation.scope.names(), operation.scope.roles());
+    let names = operation.scope.names();
+    let use_roles = operation.scope.roles();
     roles::to_store(services, context, use_roles.cloned())?;
     names.iter().try_for_each(|name| roles::require_start(services, context, use_roles, name))?;
+
     let (defines, has_failover) = match &operation.scope {
         Scope::Group(definition) => (true, definition.group.options.failover.is_some()),
         Scope::Indices(indices) => (indices.with_rules, false),
     };
+
     if let Scope::Group(definition) = &operation.scope
         && definition.group.options.standby
     {
         standby::check_request(services, context, &definition.group)?;
         standby::check_cluster(services, &services.cluster.state(), &operation.peer)?;
     }
+
     if defines {
         access::require_cluster(&services.access, context, &[super::DEFINE])?;
     }

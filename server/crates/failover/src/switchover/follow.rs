@@ -26,7 +26,7 @@ const AT_ONCE: usize = 16;
 
 /// Makes the indices follow the other cluster.
 pub(super) async fn start(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
-    // Whatever the connection reaches now would be followed.
+    // The connection may reach another cluster by now, which must not be followed.
     let listed = readiness::list_leader(services, context, (&operation.alias, &operation.peer), operation.scope.roles()).await?;
     match &operation.scope {
         Scope::Group(definition) => put_group(services, context, operation, definition).await,
@@ -42,7 +42,8 @@ pub(super) async fn start(services: &CcrServices, context: &Context, operation: 
 }
 
 async fn put_group(services: &CcrServices, context: &Context, operation: &Operation, definition: &Definition) -> Result<Attempt> {
-    let (state, name) = (services.cluster.state(), &definition.group.name);
+    let state = services.cluster.state();
+    let name = &definition.group.name;
     let is_followed = state.followed_group(name).is_ok();
     if let Some(candidacy) = state.candidacy(name) {
         if candidacy.is_holder() {
@@ -53,18 +54,21 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
             return Ok(Attempt::Waiting(failure.unwrap_or_else(|| "the group follows by itself".into())));
         }
     }
-    let (own, rule) = (state.groups.get(name), FollowRule::clone(&definition.group.rule));
+
+    let own = state.groups.get(name);
+    let rule = FollowRule::clone(&definition.group.rule);
     let mut options = definition.group.options.clone();
     let keeps_alone_after = options.synchronous;
     options.alone_after.limit = None;
     let keeps_failover = operation.kind == Kind::Handover && voters_keep_failover(&state, definition);
-    if let Some((failover, witness)) = options.failover.as_mut().zip(definition.witness.as_ref()).filter(|_| !keeps_failover) {
+    if !keeps_failover && let Some((failover, witness)) = options.failover.as_mut().zip(definition.witness.as_ref()) {
         failover.witnesses = vec![peers::connection_to(services, witness, CALL_LIMIT).await?.alias().to_owned()];
     }
     if operation.kind == Kind::Failback {
         // A delay is for the cluster that stays the follower.
         options.apply_delay = Duration::ZERO;
     }
+
     let settings = match own {
         // Overrides stay with the cluster that they were set for.
         Some(own) => own.rule.settings.clone(),
@@ -72,6 +76,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
         // A rebuilt cluster gets back the overrides that it had, and none of the leader's.
         None => rule.settings,
     };
+
     let rule = RuleRequest {
         leader_alias: Some(operation.alias.clone()),
         name: Some(name.clone()),
@@ -88,8 +93,8 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
     Ok(Attempt::Done(None))
 }
 
-/// Whether the votes move the lead in a handover, so that the voters have the failover already. Otherwise the promotion switches it off,
-/// and the old leader needs the witness to switch it on again. Pure.
+/// Whether the votes move the leader lease in a handover, so that the voters have the failover already. Otherwise the promotion switches it
+/// off, and the old leader needs the witness to switch it on again. Pure.
 pub(super) fn voters_keep_failover(state: &ClusterState, definition: &Definition) -> bool {
     let roles = &definition.group.rule.roles;
     let is_current = |record: &Record| record.is_automatic() && (roles.is_none() || *roles == record.terms.roles);
@@ -111,6 +116,7 @@ async fn start_indices(services: &CcrServices, context: &Context, operation: &Op
     let requests: Vec<StartRequest> = requests.collect();
     let started = join_in_batches(AT_ONCE, requests.into_iter().map(|request| api::start(services, context, request))).await;
     started.into_iter().find_map(Result::err).map_or(Ok(()), Err)?;
+
     if indices.with_rules && operation.kind != Kind::Failback {
         for rule in rules::list(services).into_iter().filter(|rule| rule.leader_alias == operation.alias) {
             rules::resume_afresh(&services.cluster, context, &rule).await?;
@@ -131,6 +137,7 @@ pub(super) async fn pause_rules(services: &CcrServices, context: &Context, alias
 /// Waits until every index of the leader has a follower that is close behind it.
 pub(super) async fn catch_up(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
     let listed = readiness::list_leader(services, context, (&operation.alias, &operation.peer), operation.scope.roles()).await?;
+
     let state = services.cluster.state();
     let source = readiness::Source::Leader(tandem_common::env::clock::now());
     let mut replicas = match &operation.scope {
@@ -146,10 +153,12 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
             replica::assess_each(&state, &names, &readiness::streams(services, &names, source).await, readiness::LAG_MAX)
         }
     };
+
     // The leader may have lost a shard of which this cluster has every acknowledged write. The drain makes sure.
     if operation.kind == Kind::Switchover && operation.scope.group().is_some() {
         replicas.0.retain(|name, replica| replica.state != ReplicaState::Disconnected || state.sync_state(name) != Some(SyncState::InSync));
     }
+
     if let Some((index, why)) = replicas.blockers().first_key_value() {
         return Ok(Attempt::Waiting(format!("[{index}] {why}")));
     }
@@ -157,21 +166,24 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
     if let Some((index, lag)) = lags.find(|(_, lag)| lag.operations > 0 && lag.seconds > CLOSE_SECONDS) {
         return Ok(Attempt::Waiting(format!("[{index}] is {} operations behind", lag.operations)));
     }
+
     Ok(Attempt::Done(Some(Report { resynced: resynced(&services.cluster.state(), operation), ..operation.report.clone() })))
 }
 
-/// Returns the delta resyncs of this operation. Of a group, which may be large, only those that gave up writes. Pure.
+/// Returns the delta resyncs of this operation. Of a group, which may be large, only those that discarded writes. Pure.
 fn resynced(state: &ClusterState, operation: &Operation) -> BTreeMap<String, Vec<(u32, DeltaOutcome)>> {
     let mut found: BTreeMap<String, Vec<(u32, DeltaOutcome)>> = BTreeMap::new();
     if !operation.has_done(Step::Follow) {
         return found;
     }
+
     let is_listed = |name: &str, outcome: &DeltaOutcome| match &operation.scope {
         Scope::Group(definition) => {
             outcome.saved.is_some() && state.group_of_follower(name).is_some_and(|group| group.name == definition.group.name)
         }
         Scope::Indices(indices) => indices.pairs.iter().any(|pair| pair.here == name && pair.start == Start::DeltaResync),
     };
+
     for (name, entry) in &state.replications {
         for (shard, delta) in &entry.deltas {
             if let ShardDelta::Done(outcome) = delta
@@ -188,16 +200,15 @@ fn resynced(state: &ClusterState, operation: &Operation) -> BTreeMap<String, Vec
 pub(super) fn protect(cluster: &ClusterService, operation: &Operation) -> Result<Attempt> {
     let state = cluster.state();
     let group = state.followed_group(operation.scope.group().ok_or_else(|| Error::internal("only groups are synchronous"))?)?;
-    if let Some(index) = state.members_out_of_sync(group).first().filter(|_| group.options.synchronous) {
+    if group.options.synchronous
+        && let Some(index) = state.members_out_of_sync(group).first()
+    {
         return Ok(Attempt::Waiting(format!("the leader's writes do not wait for [{index}] yet")));
     }
-    Ok(
-        match state
-            .candidacy(&group.name)
-            .filter(|candidacy| group.options.synchronous && !candidacy.record().in_sync.contains(candidacy.me))
-        {
-            Some(_) => Attempt::Waiting("this cluster is not an in-sync standby yet".into()),
-            None => Attempt::Done(None),
-        },
-    )
+
+    if group.options.synchronous && state.candidacy(&group.name).is_some_and(|candidacy| !candidacy.record().in_sync.contains(candidacy.me))
+    {
+        return Ok(Attempt::Waiting("this cluster is not an in-sync standby yet".into()));
+    }
+    Ok(Attempt::Done(None))
 }

@@ -1,6 +1,6 @@
-//! What a full disk in either cluster means for a switch.
+//! What a full disk in either cluster means for a switchover.
 //!
-//! A cluster with a full disk cannot lead. It can hand over, which is how its writers get going again: its indices then do not join as
+//! A cluster with a full disk cannot lead. It can hand over, which is how its writers resume: its indices then do not join as
 //! synchronous followers until they have room, so no write of the new leader waits for them.
 
 use crate::group::node_condition;
@@ -16,7 +16,7 @@ fn without_room<'a>(state: &'a ClusterState, scope: &Scope) -> Option<&'a str> {
     indices.find(|index| scope.covers(state, &index.name)).map(|index| index.name.as_str())
 }
 
-/// Names an index of the scope whose block no free space lifts, with the cure.
+/// Names an index of the scope whose block was set by hand, so that free space does not lift it, and gives the remedy.
 fn blocked_by_hand(state: &ClusterState, scope: &Scope) -> Option<String> {
     let mut indices = state.indices.values().filter(|index| scope.covers(state, &index.name));
     indices.find_map(|index| block_set_by_hand(state, index).map(|why| format!("[{}] {why}", index.name)))

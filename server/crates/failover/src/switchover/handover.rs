@@ -1,4 +1,4 @@
-//! The old leader's half of a switch: whether it agrees to one, and its steps.
+//! The old leader's half of a switchover: whether it agrees to one, and its steps.
 
 use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
 use crate::election::reclaim::{Reclaim, reclaim};
@@ -22,7 +22,7 @@ use tandem_state::operations::{Kind, Operation, Report, Scope, Step};
 use tandem_state::synchronous::PartState;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
 
-/// How long a leader waits for its follower's word. It is short, because the wait delays lifting the fence.
+/// How long a leader waits for its follower's status. It is short, because the wait delays lifting the fence.
 const STATUS_LIMIT: Duration = Duration::from_secs(2);
 /// How long it waits for a connection to say which cluster it reaches.
 const IDENTIFY_LIMIT: Duration = Duration::from_secs(4);
@@ -40,8 +40,11 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
     check_led(state, caller, &asked)?;
     full_disk::refuse_to_hand_over(state, &asked.scope)?;
     state.operations.refuse_overlap(&asked.scope)?;
+
     let alias = connection(services, state, caller, asked.alias.as_deref()).await?;
     check_witness(services, state, &asked.scope).await?;
+
+    // With a full disk this cluster may be unable to catch up, so the handover does not wait for that.
     let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow];
     let full_disk = full_disk::handover_warning(services, state, &asked.scope, &caller.name).await;
     if full_disk.is_none() {
@@ -69,10 +72,12 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
         started_millis: 0,
         ended_millis: None,
     };
+
     // Following must not turn out to be forbidden after the promotion, in either cluster.
     let own = Context::with_timeout(operation.subject.clone(), ACTION, CALL_LIMIT);
     api::require_steps(services, &own, &operation)?;
     readiness::list_leader(services, &own, (&operation.alias, caller), operation.scope.roles()).await?;
+
     if !operation.id.is_empty() {
         log::info!(id = operation.id, to = caller.name, "writes stop for a switchover");
         submit(&services.cluster, OperationCommand::Begin(Arc::new(operation))).await?;
@@ -84,7 +89,11 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
 async fn check_witness(services: &CcrServices, state: &ClusterState, scope: &Scope) -> Result<()> {
     let Scope::Group(definition) = scope else { return Ok(()) };
     let is_needed = definition.group.options.failover.is_some() && !follow::voters_keep_failover(state, definition);
-    let Some(witness) = definition.witness.as_ref().filter(|_| is_needed) else { return Ok(()) };
+    let Some(witness) = definition.witness.as_ref() else { return Ok(()) };
+    if !is_needed {
+        return Ok(());
+    }
+
     let refused = |error: Error| {
         Error::illegal_argument(format!(
             "cluster [{}] needs the witness [{}] to set up failover again after the switch; bring it back, or switch failover off \
@@ -107,9 +116,11 @@ fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()
             return refuse(format!("it shares replication group [{}] with cluster [{}]", group.name, group.peer.name));
         }
     }
+
     if let Scope::Indices(indices) = &asked.scope {
         indices.pairs.iter().try_for_each(|pair| state.index(&pair.here).map(drop))?;
     }
+
     for index in members(state, &asked.scope) {
         if !state.is_leader_index(index) {
             return refuse(format!("[{}] is a follower there", index.name));
@@ -148,7 +159,8 @@ async fn connection(services: &CcrServices, state: &ClusterState, caller: &Peer,
 }
 
 pub(super) fn missing_connection(state: &ClusterState, caller: &Peer) -> Error {
-    let (here, there) = (&state.cluster_name, &caller.name);
+    let here = &state.cluster_name;
+    let there = &caller.name;
     ErrorKind::MissingConnection.because(format!("cluster [{here}] has no connection that reaches cluster [{there}]; add one there"))
 }
 
@@ -158,6 +170,7 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
     if state.security.is_none() {
         return Ok(Subject::Everyone);
     }
+
     let wanted = asked.scope.names();
     if let Some(consent) = state.operations.consents.get(&caller.uuid)
         && consent.until_millis > clock::wall_millis()
@@ -165,6 +178,7 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
     {
         return Ok(consent.subject.clone());
     }
+
     match serde_json::from_str::<User>(&asked.credentials.user).ok().filter(|_| state.may_hold_writes(&caller.uuid, &caller.name)) {
         // Tokens and addresses mean nothing in another cluster.
         Some(user) => {
@@ -172,7 +186,8 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
             Ok(Subject::User(Arc::new(User { address: None, kind, ..user })))
         }
         None => {
-            let (here, there) = (&state.cluster_name, &caller.name);
+            let here = &state.cluster_name;
+            let there = &caller.name;
             let reason = format!(
                 "Cluster [{here}] has to allow the switchover: send POST /_plugins/_replication/_allow_switchover there, or name \
                  [{there}] in its [{MAY_HOLD_WRITES}]."
@@ -184,7 +199,8 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
 
 /// Waits until every primary knows of the fence, and has finished the writes that it admitted before.
 pub(super) async fn stop_writes(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
-    let (state, context) = (services.cluster.state(), Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT));
+    let state = services.cluster.state();
+    let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let mut open = members(&state, &operation.scope);
     open.retain(|index| index.state == IndexState::Open);
     let finished = drain::finish_writes(services, &context, &state, &open).await;
@@ -196,10 +212,12 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
     if !operation.is_fence() || !operation.has_done(Step::StopWrites) {
         return Err(given_up(format!("cluster [{}] takes writes again", state.cluster_name)));
     }
+
     let members = members(state, &operation.scope);
     let primaries =
         primary_stats(services, &Context::background(ACTION), state, members.iter().map(|index| index.uuid.clone()).collect()).await;
     let nodes = node_condition::of_cluster(services).await;
+
     let describe = |index: &&Arc<IndexMetadata>| {
         let is_safe = is_safe_in_follower(state, &operation.scope, index, &operation.peer);
         // Under `async` durability, acknowledged writes may be above the global checkpoint.
@@ -215,6 +233,7 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
                 None => Err(Error::UnavailableShards { reason: format!("[{}][{shard}] has no active primary in the leader", index.name) }),
             }
         };
+
         let is_open = state.is_replicable(index);
         Ok(Stopped {
             name: index.name.clone(),
@@ -225,6 +244,7 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
             write_aliases: write_aliases::of(index),
         })
     };
+
     members.iter().map(describe).collect()
 }
 
@@ -261,7 +281,7 @@ pub(super) async fn outlast_follower(services: &CcrServices, operation: &Operati
 
 /// Waits for [`calls::Release`], which ends this step.
 pub(super) async fn wait_for_follower(services: &CcrServices, operation: &Operation) -> Result<Attempt> {
-    // It has taken over by a failover, while this cluster was away.
+    // The follower may have taken over by a failover while this cluster was away.
     if follower_status(services, operation).await?.is_ready {
         return Ok(Attempt::Done(None));
     }
@@ -271,9 +291,11 @@ pub(super) async fn wait_for_follower(services: &CcrServices, operation: &Operat
 /// Follows the other cluster once that is promoted. `waited` is how long this step has lasted.
 pub(super) async fn follow(services: &CcrServices, context: &Context, operation: &Operation, waited: Duration) -> Result<Attempt> {
     let status = follower_status(services, operation).await;
+
     if let Scope::Group(definition) = &operation.scope {
-        let (state, name) = (services.cluster.state(), &definition.group.name);
-        // With failover the votes decide who leads. They may have left the lead here, or given it back.
+        let state = services.cluster.state();
+        let name = &definition.group.name;
+        // With failover the votes decide who leads. They may have left the leader lease here, or given it back.
         let holds_lead = state
             .candidacy(name)
             .is_some_and(|candidacy| candidacy.record().is_automatic() && services.cluster.lead_left(candidacy).is_ok());
@@ -283,6 +305,7 @@ pub(super) async fn follow(services: &CcrServices, context: &Context, operation:
             return Err(given_up(format!("cluster [{}] has not kept the leader lease", operation.peer.name)));
         }
     }
+
     if !status?.is_ready {
         return Ok(Attempt::Waiting(format!("[{}] is not promoted yet", operation.peer.name)));
     }

@@ -26,7 +26,7 @@ impl<'a> LeftOut<'a> {
         Self { state, leader, listed, pairs, paired_here, paired_there }
     }
 
-    /// Refuses to lead without a follower that has what its leader has lost. `connection` leads to the leader.
+    /// Refuses to lead while a paused follower has writes that its leader has lost. `connection` leads to the leader.
     pub(super) fn refuse_lost_history(&self, connection: &str, is_meant: &dyn Fn(&str) -> bool) -> Result<()> {
         let lost = self.state.replications.iter().find(|(name, entry)| {
             let is_lost = matches!(PauseCause::of(&entry.reason), PauseCause::HistoryLost | PauseCause::LeaderPutBack);
@@ -39,7 +39,8 @@ impl<'a> LeftOut<'a> {
         )))
     }
 
-    /// Refuses to lead while the old leader would go on taking the writes to an alias of the indices, in an index that is meant too.
+    /// Refuses to lead while the old leader would go on taking the writes to an alias of the indices, in an index that the request also
+    /// selects.
     pub(super) fn refuse_split_alias(&self, is_meant: &dyn Fn(&str) -> bool) -> Result<()> {
         let is_paired = |index: &&WatchedIndex| self.paired_there.contains(index.name.as_str());
         let aliases: BTreeSet<&String> = self.listed.iter().filter(is_paired).flat_map(|index| &index.aliases).collect();
@@ -52,12 +53,13 @@ impl<'a> LeftOut<'a> {
         )))
     }
 
-    /// Warns, for each cluster, of the indices that are meant and not paired. Those that are led here and followed there are in place.
+    /// Warns, for each cluster, of the indices that are selected and not paired. Those that are led here and followed there are in place.
     pub(super) fn unpaired(&self, is_meant: &dyn Fn(&str) -> bool) -> Vec<(&'static str, String)> {
         let state = self.state;
         let (in_place, others): (Vec<&WatchedIndex>, Vec<&WatchedIndex>) =
             self.listed.iter().partition(|index| index.leader_cluster == state.cluster_uuid);
         let in_place: BTreeSet<&str> = in_place.into_iter().map(|index| index.name.as_str()).collect();
+
         let counts = |index: &IndexMetadata| {
             let is_ordinary =
                 (!index.name.starts_with('.') && !index.is_hidden_from_replication()) || split_backing_name(&index.name).is_some();
@@ -69,10 +71,12 @@ impl<'a> LeftOut<'a> {
             .filter(|index| counts(index) && !index.is_branch() && !index.is_staged())
             .map(|index| index.name.as_str());
         let here: Vec<&str> = here.filter(|name| is_meant(name) && !self.paired_here.contains(name)).collect();
+
         // A closed index counts too.
         let there = others.into_iter().filter(|index| names::is_visible(&WatchedIndex { is_open: true, ..WatchedIndex::clone(index) }));
         let there = there.map(|index| index.name.as_str());
         let there: Vec<&str> = there.filter(|name| is_meant(name) && !self.paired_there.contains(name)).collect();
+
         let sides = [(state.cluster_name.as_str(), here), (self.leader, there)].into_iter().filter(|(_, names)| !names.is_empty());
         let text = |cluster, names: String| format!("These indices of {cluster} match, but are left out and stay as they are: [{names}].");
         sides.map(|(cluster, names)| ("left_out", text(cluster, names.join(", ")))).collect()
@@ -87,7 +91,8 @@ impl<'a> LeftOut<'a> {
         let warning = |alias: &String| {
             let holders = self.state.alias(alias).into_iter().map(|index| index.name.as_str());
             let others: Vec<&str> = holders.filter(|name| !self.paired_here.contains(name) && is_shown(name)).collect();
-            let (here, names) = (&self.state.cluster_name, others.join(", "));
+            let here = &self.state.cluster_name;
+            let names = others.join(", ");
             let text = format!("In {here} the alias [{alias}] will cover both resynced indices and [{names}], which this leaves out.");
             (!others.is_empty()).then_some(("shared_alias", text))
         };

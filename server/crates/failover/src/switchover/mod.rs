@@ -52,7 +52,7 @@ async fn submit(cluster: &ClusterService, command: OperationCommand) -> Result<A
     cluster.submit(&Context::background(ACTION), Command::Operation(Box::new(command))).await
 }
 
-/// Changes an operation, unless it has gone on since `seen`.
+/// Changes an operation, unless it has advanced since `seen`.
 async fn change(services: &CcrServices, seen: &Operation, progress: Progress) -> Result<()> {
     submit(&services.cluster, OperationCommand::Change(seen.id.clone(), seen.position, progress)).await.map(drop)
 }

@@ -96,7 +96,9 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
         Selection::Group(name) => find_group(services, context, state, request, name).await?,
         Selection::Indices { .. } => plan_indices::find(services, context, state, request).await?,
     };
-    let (here, there) = (&state.cluster_name, found.peer.name.clone());
+
+    let here = &state.cluster_name;
+    let there = found.peer.name.clone();
     let steps = steps(request.kind, &found)?;
     let mut operation = Operation {
         id: String::new(),
@@ -117,14 +119,17 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
         started_millis: 0,
         ended_millis: None,
     };
+
     if operation.steps.is_empty() {
         return Ok(Submitted { operation: Arc::new(operation), warning_types: Vec::new() });
     }
+
     api::require_steps(services, context, &operation)?;
     state.operations.refuse_overlap(&operation.scope)?;
     if operation.steps.contains(&Step::ReplacePeer) {
         rebuilt::ask_to_replace(services, context, &operation).await?;
     }
+
     let mut warnings = found.warnings;
     if found.may_drop {
         let dropped = format!("Writes of {here} that never reached {there} are dropped, and kept for `tandem dr lost-writes`.");
@@ -133,6 +138,7 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
             warnings.push(("retired_indices", format!("Indices of the group that {there} does not have are retired.")));
         }
     }
+
     if operation.steps.contains(&Step::Promote) {
         full_disk::refuse_to_lead(state, &operation.scope)?;
         if let Some(withheld) = switch::withheld_alias(state, &operation.scope) {
@@ -142,24 +148,28 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
             Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => warnings.push(("no_consent", error.to_string())),
             checked => warnings.extend(checked?.map(|status| ("leader", status.detail))),
         }
+
         if request.dry_run && !operation.steps.contains(&Step::Follow) {
             let missing = readiness::missing_after_switchover(services, context, &operation.alias, operation.scope.group()).await;
             warnings.extend(missing.into_iter().map(|reason| ("missing", format!("Something will be missing in {here}: {reason}."))));
         }
+
         let group = if let Scope::Group(definition) = &operation.scope { Some(&definition.group) } else { None };
         // The readiness of a standby that follows already has named them.
         if let Some(group) = group.filter(|group| request.dry_run && (!group.options.standby || operation.steps.contains(&Step::Follow))) {
             let warning = readiness::staying_behind(services, context, &operation.alias, &there, group).await;
             warnings.extend(warning.map(|warning| ("left_out", warning)));
         }
+
         warnings.push(("writers", warning_of_writers(group, here, &there)));
     }
+
     let (warning_types, texts) = warnings.into_iter().unzip();
     operation.warnings = texts;
     Ok(Submitted { operation: Arc::new(operation), warning_types })
 }
 
-/// Says what writers notice when the lead moves from `there` to `here`. Pure.
+/// Says what writers notice when leadership moves from `there` to `here`. Pure.
 fn warning_of_writers(group: Option<&Group>, here: &str, there: &str) -> String {
     if group.is_some_and(|group| group.options.forward_writes) {
         return format!(
@@ -218,6 +228,7 @@ async fn find_group(
     if let Some(own) = own {
         roles::require_each(services, context, roles::START, &[own.local_pattern()])?;
     }
+
     let alias = match (&request.leader_alias, own) {
         (Some(alias), _) => alias.clone(),
         (None, Some(own)) if own.is_followed() => own.rule.leader_alias.clone(),
@@ -227,9 +238,11 @@ async fn find_group(
             return Err(Error::ResourceNotFound { reason });
         }
     };
+
     let peer = identify(services, state, &alias).await?;
     let view = calls::call(services, (&alias, &peer), Describe(name.to_owned()), CALL_LIMIT).await?;
     let mut rejoin = rejoin_steps(&state.cluster_uuid, own, name, (&alias, &peer), &view)?;
+
     // An earlier rejoin may have failed after this cluster began to follow, and before the failover was on again.
     let is_unfinished = request.kind == Kind::Rejoin
         && state.candidacy(name).is_none()
@@ -237,6 +250,7 @@ async fn find_group(
     if let Some(steps) = rejoin.as_mut().filter(|steps| steps.is_empty() && is_unfinished) {
         steps.push(Step::Follow);
     }
+
     let unknown = || Error::ResourceNotFound {
         reason: format!("cluster [{}] does not know replication group [{name}]; put the group on the cluster that is to follow", peer.name),
     };
@@ -244,6 +258,7 @@ async fn find_group(
         Some(own) => Definition::of(state, own),
         None => view.definition.ok_or_else(unknown)?,
     };
+
     let rule = Arc::make_mut(&mut definition.group.rule);
     rule.roles = request.roles.clone().or(rule.roles.take());
     if request.kind != Kind::Rejoin && rule.follower_pattern.is_some() {
@@ -251,6 +266,7 @@ async fn find_group(
             "replication group [{name}] renames its indices, so its direction cannot be reversed"
         )));
     }
+
     let options = &definition.group.options;
     if let Some(steps) = rejoin.as_mut().filter(|steps| !steps.is_empty()) {
         if (options.binds_leader() || options.standby) && view.bound_to.is_some_and(|bound| bound.uuid != state.cluster_uuid) {
@@ -265,6 +281,7 @@ async fn find_group(
             _ => readiness::refuse_halted(state, own)?,
         }
     }
+
     let is_covered = |index: &Arc<_>| definition.group.covers(index) && state.is_leader_index(index);
     let may_drop = rejoin.as_ref().is_some_and(|steps| !steps.is_empty()) && state.indices.values().any(is_covered);
     Ok(Found { scope: Scope::Group(Arc::new(definition)), alias, peer, rejoin, may_drop, report: Report::default(), warnings: Vec::new() })

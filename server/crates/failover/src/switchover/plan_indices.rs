@@ -1,4 +1,4 @@
-//! Finds the indices outside groups that a request means, and pairs them with the leader's.
+//! Finds the indices outside groups that a request selects, and pairs them with the leader's.
 
 use super::left_out::LeftOut;
 use super::plan::{self, Found, OperationRequest, Selection};
@@ -29,27 +29,33 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     if except_groups.len() > EXCEPTED_MAX {
         return Err(Error::invalid_request(format!("except_groups may name at most {EXCEPTED_MAX} groups")));
     }
+
     let is_named = |index: &str| {
         let group = state.indices.get(index).and_then(|index| state.group_of(index));
         patterns.iter().any(|pattern| names::matches(pattern, index)) && group.is_none_or(|group| !except_groups.contains(&group.name))
     };
     let followers = || state.replications.iter().filter(|(name, _)| is_named(name)).map(|(_, entry)| entry);
+
     let aliases: BTreeSet<&String> = followers().map(|entry| &entry.leader_alias).collect();
-    let only = aliases.first().copied().filter(|_| aliases.len() == 1);
+    let only = if aliases.len() == 1 { aliases.first().copied() } else { None };
     let alias = request.leader_alias.as_ref().or(only);
     let alias = alias.ok_or_else(|| Error::invalid_request("leader_alias is required unless the indices follow one cluster"))?.clone();
     let roles = request.roles.clone().or_else(|| followers().find_map(|entry| entry.roles.clone()));
+
     let peer = plan::identify(services, state, &alias).await?;
     let listed = readiness::list_leader(services, context, (&alias, &peer), roles.as_ref()).await?;
     let excepted = groups_named(services, state, (&alias, &peer), except_groups).await?;
     let is_meant = |index: &str| is_named(index) && !excepted.iter().any(|group| group.covers_name(index));
+
     let mut pairs = Vec::new();
     for index in listed.iter().filter(|index| index.leader_cluster.is_empty() && can_be_meant(state, index)) {
         pairs.extend(pair(state, &alias, index, leader_indices, &is_meant)?);
     }
     // A switchover is about followers. What only the leader has stays there.
     pairs.retain(|pair| request.kind != Kind::Switchover || pair.start == Start::Following);
-    let (left_out, is_shown) = (LeftOut::new(state, &peer.name, &listed, &pairs), shown(services, context));
+
+    let left_out = LeftOut::new(state, &peer.name, &listed, &pairs);
+    let is_shown = shown(services, context);
     let mut warnings = left_out.shared_aliases(&is_shown);
     if request.kind != Kind::Rejoin {
         refuse_put_back(services, &alias, followers().map(Arc::as_ref).collect()).await?;
@@ -57,6 +63,8 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
         left_out.refuse_split_alias(&is_meant)?;
         warnings.extend(left_out.unpaired(&|index| is_meant(index) && is_shown(index)));
     }
+
+    // An index that this cluster leads already also satisfies a pattern, so that a repeated request finds nothing to do.
     let has_follower = listed.iter().any(|index| index.leader_cluster == state.cluster_uuid);
     let led = state
         .indices
@@ -68,6 +76,7 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
         let what = if request.kind == Kind::Switchover { "follower of" } else { "index that is led by" };
         return Err(Error::ResourceNotFound { reason: format!("[{pattern}] matches no {what} [{}]", peer.name) });
     }
+
     let any = |start| pairs.iter().any(|pair| pair.start == start);
     let may_drop = any(Start::DeltaResync);
     let rejoin = (!pairs.is_empty()).then(|| if may_drop || any(Start::Bootstrap) { vec![Step::Follow] } else { Vec::new() });
@@ -106,14 +115,14 @@ async fn refuse_put_back(services: &CcrServices, alias: &str, followers: Vec<&Re
     Ok(())
 }
 
-/// Whether a request can mean an index of the leader. It can mean a hidden one that has a follower here, outside groups. Pure.
+/// Whether a request can select an index of the leader. It can select a hidden one that has a follower here, outside groups. Pure.
 fn can_be_meant(state: &ClusterState, there: &WatchedIndex) -> bool {
     let mut followers = state.replications.iter().filter(|(_, entry)| entry.leader_uuid.as_str() == there.uuid);
     let is_hidden = there.is_hidden && !followers.any(|(name, _)| state.group_of_follower(name).is_none());
     names::is_visible(&WatchedIndex { is_hidden, ..there.clone() })
 }
 
-/// Pairs an index of the leader with the one here, if that is meant. Pure.
+/// Pairs an index of the leader with the one here, if that is selected. Pure.
 fn pair(
     state: &ClusterState,
     alias: &str,
@@ -132,6 +141,7 @@ fn pair(
     if !is_meant(here) || (given.is_none() && follower.is_none() && renamed.contains_key(here)) {
         return Ok(None);
     }
+
     let index = state.indices.get(here);
     let problem = match (follower, index.and_then(|index| state.group_of(index))) {
         (_, Some(group)) => format!("belongs to replication group [{}]; name only indices outside groups, or use the group", group.name),

@@ -2,7 +2,7 @@
 //!
 //! Followers leave their definitions with the leader, which gives them back. If the leader's writes depend on the lost cluster, it puts
 //! the new one in its place, but only on evidence of its own that the old one is gone, or once it has revoked that.
-//! The caller's word is none.
+//! The caller's claim is not evidence.
 
 use super::{ACTION, handover, submit};
 use crate::group::synchronous;
@@ -22,7 +22,7 @@ use tandem_state::command::operations::OperationCommand;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::operations::{Definition, Operation};
 
-/// When a definition is sent again that the leader has not taken.
+/// The delay before a definition that the leader has not accepted is sent again.
 const TELL_AGAIN: Duration = Duration::from_secs(30);
 /// The largest definition that a leader keeps.
 const DEFINITION_BYTES_MAX: usize = 64 * 1024;
@@ -33,7 +33,8 @@ const REPLACE_LIMIT: Duration = Duration::from_secs(40);
 
 /// Starts the loop by which a follower's cluster manager sends each epoch of a group's definition to its leader.
 pub(super) fn start(services: &CcrServices) {
-    let (services, mut telling) = (services.clone(), Reconciler::new(&services.tasks, "group-definition"));
+    let services = services.clone();
+    let mut telling = Reconciler::new(&services.tasks, "group-definition");
     services.tasks.clone().spawn("group-definitions", async move {
         let reconcile = |state: &ClusterState| {
             // A failback follows without its delay for a while, and a rejoin without its failover.
@@ -47,10 +48,11 @@ pub(super) fn start(services: &CcrServices) {
     });
 }
 
-/// Sends a definition until the leader has taken it.
+/// Sends a definition until the leader has accepted it.
 async fn leave_definition(services: CcrServices, mut definition: Definition, group: Arc<Group>) {
     // Failover can be changed on the leader, so what the leader has stored counts.
-    (definition.group.options.failover, definition.witness) = (None, None);
+    definition.group.options.failover = None;
+    definition.witness = None;
     let definition = Arc::new(definition);
     let tell = || calls::call(&services, (&group.rule.leader_alias, &group.peer), Remember(Arc::clone(&definition)), CALL_LIMIT);
     let again = |error: &Error| {
@@ -84,7 +86,8 @@ pub(super) async fn remember(
 
 /// Returns what this cluster knows of a group.
 pub(super) fn describe(services: &CcrServices, context: &Context, state: &ClusterState, caller: &Peer, name: &str) -> Result<GroupView> {
-    let (follower, own) = (Follower::of(&services.access, context, "", &[])?, state.groups.get(name));
+    let follower = Follower::of(&services.access, context, "", &[])?;
+    let own = state.groups.get(name);
     follower.require_listing()?;
     if let Some(own) = own.filter(|own| own.peer.uuid != caller.uuid) {
         follower.require(VALIDATE, &own.local_pattern())?;
@@ -116,7 +119,8 @@ fn definition_for(state: &ClusterState, caller: &Peer, name: &str) -> Option<Def
     rule.settings = left.as_ref().map_or_else(Settings::new, |left| left.group.rule.settings.clone());
     let Some(mut left) = left.filter(|left| left.group.promotions == group.promotions) else { return Some(own) };
     if own.witness.is_some() && group.peer.name == caller.name {
-        (left.group.options.failover, left.witness) = (own.group.options.failover, own.witness);
+        left.group.options.failover = own.group.options.failover;
+        left.witness = own.witness;
     }
     Some(left)
 }
@@ -145,24 +149,30 @@ pub(super) async fn check_replace(
     follower.require_listing()?;
     let group = state.group(name)?;
     follower.require(VALIDATE, &group.local_pattern())?;
+
     if group.peer.uuid == caller.uuid {
         return Ok(false);
     }
-    let (here, lost) = (&state.cluster_name, &group.peer);
+
+    let here = &state.cluster_name;
+    let lost = &group.peer;
     if is_unbound_standby(group) {
         state.check_standby_consent(caller)?;
     } else if !state.may_hold_writes(&caller.uuid, &caller.name) {
         let reason = format!("[FORBIDDEN] cluster [{}] is not among [{MAY_HOLD_WRITES}] of cluster [{here}]", caller.name);
         return Err(Error::Forbidden { reason });
     }
+
     let remotes = services.remotes.list(state);
     let reached = tandem_common::join_all(remotes.iter().map(|remote| peers::identify(services, remote, IDENTIFY_LIMIT))).await;
     let reached: Vec<(&str, Option<Peer>)> = remotes.iter().map(|remote| remote.alias()).zip(reached.into_iter().map(Result::ok)).collect();
     let doubt = replacement_blocker(services, state, group).await.or_else(|| doubt(state, group, caller, &reached));
     if let Some(doubt) = doubt {
-        let (old, uuid) = (&lost.name, &lost.uuid);
+        let old = &lost.name;
+        let uuid = &lost.uuid;
         return Err(Error::illegal_argument(format!("cluster [{here}] keeps [{old}/{uuid}] in replication group [{name}]: {doubt}")));
     }
+
     let needs_connection = !is_unbound_standby(group) || group.options.forward_requests;
     if needs_connection && !reached.iter().any(|(_, peer)| peer.as_ref().is_some_and(|peer| peer.uuid == caller.uuid)) {
         return Err(handover::missing_connection(state, caller));
@@ -200,7 +210,7 @@ fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, O
         let mut entries = state.replications.values().filter(|entry| entry.leader_alias == alias);
         entries.any(|entry| !entry.leader_cluster.is_empty() && entry.leader_cluster != lost.uuid)
     };
-    // An operator has given it up.
+    // An operator has revoked it.
     if state.revoked_clusters.contains(&lost.uuid) {
         None
     } else if let Some((alias, _)) = reached.iter().find(|(_, peer)| peer.as_ref().is_some_and(|peer| peer.uuid == lost.uuid)) {
@@ -222,23 +232,27 @@ fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, O
 #[tandem_common::boxed]
 pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller: &Peer, name: &str) -> Result<()> {
     let lost = state.group(name)?.peer.clone();
+
     if state.candidacy(name).is_some() {
-        // The record names its contenders, so it ends here, and the caller begins a new one. That needs the witness, which refuses if
+        // The record names its candidates, so it ends here, and the caller begins a new one. That needs the witness, which refuses if
         // it has voted for the lost cluster. The definition keeps the failover meanwhile, in case the rejoin has to be repeated.
         if let Some(definition) = definition_for(state, caller, name).filter(|definition| definition.witness.is_some()) {
             submit(&services.cluster, OperationCommand::Remember(caller.name.clone(), Arc::new(definition))).await?;
         }
         election::configure(services, &Context::background(ACTION), name, None).await?;
     }
+
     if state.feature_level < feature_level::REVOKED_CLUSTERS {
         trusted::remove(&services.cluster, &Context::background(ACTION), &lost.uuid).await?;
     }
     submit(&services.cluster, OperationCommand::ReplacePeer { group: name.to_owned(), lost: lost.uuid.clone(), peer: caller.clone() })
         .await?;
+
     log::warn!(group = name, lost = lost.uuid, by = caller.uuid, name = caller.name, "a rebuilt cluster replaces the follower of a group");
     if state.group(name)?.options.standby {
         log::warn!(advice = revocation::rotation_advice(state, &lost.name), "the former standby is revoked");
     }
+
     if let Some(record) = state.leads.record(name)
         && let Err(error) = election::dismissal::revoke_replaced(services, record).await
     {
@@ -254,7 +268,9 @@ mod tests {
     #[test]
     fn a_follower_is_replaced_only_if_no_connection_may_lead_to_it() {
         let peer = |uuid: &str, name: &str| Peer { uuid: uuid.into(), name: name.into() };
-        let (old, new, renamed) = (peer("1", "west"), peer("2", "west"), peer("3", "south"));
+        let old = peer("1", "west");
+        let new = peer("2", "west");
+        let renamed = peer("3", "south");
         let group = Group::default().for_leader(old.clone());
         let mut state = ClusterState::default();
         state.persistent.set(MAY_HOLD_WRITES.key, "west,south");

@@ -44,19 +44,22 @@ pub(crate) async fn answer_operate(
         return Err(Error::illegal_argument("the leader and the follower must be different clusters"));
     };
     let caller = Peer { uuid: uuid.clone(), name: name.clone() };
+
     // Lost writes are documents, which may be as large as any message.
     let has_documents = request.call.starts_with(b"{\"ReplayLost\":");
-    let call =
-        Some(&request.call).filter(|json| has_documents || json.len() <= CALL_BYTES_MAX).and_then(|json| serde_json::from_slice(json).ok());
+    let call = if has_documents || request.call.len() <= CALL_BYTES_MAX { serde_json::from_slice(&request.call).ok() } else { None };
     let call = call.ok_or_else(|| Error::illegal_argument("a message about a replication operation cannot be read"))?;
+
     // Each cluster acts on what the other says, so nothing is answered from a stale state. But the report that names a disk which
     // holds up Raft cannot wait for Raft.
     let cluster = &services.cluster;
     let reports_outage = matches!(call, Call::GetSiteReport(..)) && cluster.disk_fault().is_some_and(DiskFault::is_outage);
     let state =
         cluster.unless_withdrawn(async { if reports_outage { Ok(cluster.state()) } else { cluster.read_index(context).await } }).await??;
+
     if request.cluster_uuid != state.cluster_uuid {
-        let (name, uuid) = (&state.cluster_name, &state.cluster_uuid);
+        let name = &state.cluster_name;
+        let uuid = &state.cluster_uuid;
         return Err(Error::illegal_argument(format!(
             "the connection leads to cluster [{name}/{uuid}] now, not to [{}]",
             request.cluster_uuid
@@ -114,7 +117,9 @@ async fn answer(
             calls::Replace::reply(&())
         }
         Call::BeginHandover(asked) => {
-            let (id, warning) = (asked.id.clone(), full_disk::handover_warning(services, state, &asked.scope, &caller.name).await);
+            let id = asked.id.clone();
+            let warning = full_disk::handover_warning(services, state, &asked.scope, &caller.name).await;
+            // A repeated call finds the operation stored, and only returns its status.
             if state.operations.get(&id).is_err() {
                 handover::begin(services, context, state, caller, *asked).await?;
             }

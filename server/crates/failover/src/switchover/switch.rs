@@ -1,4 +1,4 @@
-//! The steps by which a follower takes the lead from a leader that answers.
+//! The steps by which a follower takes over from a leader that answers.
 
 use super::{ACTION, Attempt, follow, full_disk, handover};
 use crate::admin;
@@ -53,6 +53,7 @@ pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, 
             Scope::Indices(Arc::new(Pairs { pairs: indices.pairs.iter().map(reversed).collect(), ..Pairs::clone(indices) }))
         }
     };
+
     let handover = Handover {
         id: operation.id.clone(),
         credentials: Credentials::of(context, scope.roles())?,
@@ -94,7 +95,7 @@ fn followers<'a>(state: &'a ClusterState, scope: &Scope) -> BTreeMap<&'a IndexUu
     all.into_iter().map(|(name, entry)| (&entry.leader_uuid, (name, entry))).collect()
 }
 
-/// Names an alias that a follower of the scope would lack as the leader, with the cure. A copy that gets its aliases by itself is
+/// Names an alias that a follower of the scope would lack as the leader, with the remedy. A copy that gets its aliases by itself is
 /// left out. Pure.
 pub(super) fn withheld_alias(state: &ClusterState, scope: &Scope) -> Option<String> {
     followers(state, scope).into_values().find_map(|(name, entry)| {
@@ -129,6 +130,7 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
     let state = services.cluster.state();
     full_disk::refuse_to_lead(&state, &operation.scope)?;
     let group = operation.scope.group().map(|name| state.followed_group(name)).transpose()?;
+
     // Under a delay the metadata wait in a journal, which the promotion applies.
     let is_delayed = group.is_some_and(|group| group.may_hold_back());
     let mut followers = followers(&state, &operation.scope);
@@ -138,6 +140,7 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
         let copy = primaries.get(&(index.uuid.clone(), shard))?;
         state.is_primary_started(&index.uuid, shard).then(|| copy.stats.confirmed())
     };
+
     let mut write_indices = operation.report.write_indices.clone();
     for leader in &stopped {
         let follower = followers.remove(&leader.uuid).and_then(|(_, entry)| Some((entry, state.index_by_uuid(&entry.follower_uuid)?)));
@@ -148,17 +151,21 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
         if let Some(copy) = state.copy_awaiting_aliases(&index.name) {
             return Ok(Attempt::Waiting(format!("[{copy}] does not have its aliases yet")));
         }
-        write_indices.extend(leader.write_aliases.iter().filter(|_| group.is_none()).map(|alias| (alias.clone(), index.name.clone())));
+        if group.is_none() {
+            write_indices.extend(leader.write_aliases.iter().map(|alias| (alias.clone(), index.name.clone())));
+        }
     }
+
     if let Some(withheld) = withheld_alias(&state, &operation.scope) {
         return Ok(Attempt::Waiting(withheld));
     }
     if let Some(replacement) = group.and_then(|group| group.replacements.values().next()) {
         return Ok(Attempt::Waiting(format!("[{}] does not have its aliases yet", replacement.index)));
     }
-    if let Some((name, _)) = followers.values().next().filter(|_| !is_delayed) {
+    if !is_delayed && let Some((name, _)) = followers.values().next() {
         return Ok(Attempt::Waiting(format!("[{name}] follows an index that the leader no longer has")));
     }
+
     Ok(Attempt::Done(Some(Report { write_indices, ..operation.report.clone() })))
 }
 
@@ -193,6 +200,7 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
         let status = calls::call_peer(services, operation, Release(operation.id.clone())).await?;
         refuse_ended(operation, &status)?;
     }
+
     let indices = match &operation.scope {
         Scope::Group(_) if is_promoted(&state, operation) => return Ok(Attempt::Done(None)),
         Scope::Group(definition) => {
@@ -206,9 +214,12 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
         }
         Scope::Indices(indices) => indices,
     };
+
     if indices.with_rules {
         follow::pause_rules(services, context, &operation.alias).await?;
     }
+
+    // A repeated step finds some indices promoted already.
     let left: Vec<String> = followers(&state, &operation.scope).values().map(|(name, _)| (*name).clone()).collect();
     let mut promoted = Vec::new();
     if !left.is_empty() {
@@ -217,6 +228,7 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
     if let Some(failure) = promoted.iter().find_map(|index| index.failure.clone()) {
         return Err(failure);
     }
+
     write_aliases::hand_over(&services.cluster, context, &operation.report.write_indices).await?;
     Ok(Attempt::Done(Some(Report { promotion: serde_json::to_value(&promoted).ok(), ..operation.report.clone() })))
 }

@@ -44,7 +44,8 @@ struct DataNodes {
 /// The bytes that each copy has on its node.
 type HeldBytes = BTreeMap<(NodeId, ShardKey), u64>;
 
-/// Adds to the standby's `share` what it lacks to hold the leader's data. `related` names its indices that share a history with the leader's.
+/// Adds to the standby's `share` what it lacks to hold the leader's data. `related` names its indices that share a history with the
+/// leader's.
 #[tandem_common::boxed]
 pub(super) async fn check(
     services: &CcrServices,
@@ -94,6 +95,7 @@ pub(super) async fn check(
         share.warnings.push(format!("Not every data node of {here} reports its free space, so the data of {leader} may not fit."));
         return;
     };
+
     let settings = services.cluster_settings();
     let watermarks = Watermarks::new(&settings);
     let shortage_below = |level: DiskLevel| {
@@ -102,7 +104,8 @@ pub(super) async fn check(
         room::shortage(&rooms, &shards, unsplit_bytes)
     };
 
-    // A single node has nowhere to move shards to, and so takes them up to the flood stage. Several take no replica above the low watermark.
+    // A single node has nowhere to move shards to, and so takes them up to the flood stage. Several take no replica above the low
+    // watermark.
     let (limit, advised) = if nodes.ids.len() == 1 { (DiskLevel::Flood, DiskLevel::High) } else { (DiskLevel::High, DiskLevel::Low) };
     if let Some(shortage) = shortage_below(limit) {
         let is_certain = !matches!(shortage, Shortage::Copies { .. });
@@ -230,13 +233,16 @@ async fn held_bytes(services: &CcrServices, context: &Context, nodes: &DataNodes
         let list = if index.is_followed { &mut followers } else { &mut others };
         list.extend(index.local.map(|local| local.uuid.clone()));
     }
+
     let mut held = HeldBytes::new();
     for (copy, reported) in copy_stats(services, context, others).await {
         held.insert(copy, reported.stats.index_bytes());
     }
+
     if followers.is_empty() {
         return held;
     }
+
     let mut asked = Vec::new();
     for node in &nodes.ids {
         asked.push(ask(&**services, context, node, GetRecoveries(followers.clone()), STATS_TIMEOUT));

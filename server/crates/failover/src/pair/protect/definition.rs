@@ -1,4 +1,4 @@
-//! The group that the standby puts. Of a group that is there, it keeps what protection does not depend on, such as settings and the lease.
+//! The group that the standby creates. An existing group keeps what protection does not depend on, such as settings and the lease.
 
 use super::{GROUP, Links, Request, Share, WithoutStandby};
 use crate::admin::{self, GroupRequest};
@@ -22,7 +22,7 @@ const ALONE_AFTER: Duration = Duration::from_secs(5);
 const LEASE: Duration = Duration::from_secs(6);
 /// The `max_loss` of an asynchronous pair, in leases. By the time of an election, the standby is more than one lease behind.
 const ASYNC_MAX_LOSS_LEASES: u32 = 5;
-/// How long a refused group is put again: not every node of the three clusters may have the new trust and consents yet.
+/// How long a refused group is retried: not every node of the three clusters may have the new trust and consents yet.
 const SETTLE_MAX: Duration = Duration::from_secs(5);
 const SETTLE_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout of the replacement of a lost standby, which waits for the voters.
@@ -50,12 +50,14 @@ pub(super) struct Change {
 impl Change {
     /// Returns the change unless the group is as it should be, and adds its steps to `share`. Pure.
     pub(super) fn plan(state: &ClusterState, context: &Context, request: &Request, links: &Links, share: &mut Share) -> Option<Self> {
-        let (here, leader) = (&state.cluster_name, &request.leader.cluster_name);
+        let here = &state.cluster_name;
+        let leader = &request.leader.cluster_name;
         let own = state.groups.get(GROUP);
         let before = own.map_or_else(whole_cluster, |own| Group::clone(own));
         if before.is_paused() {
             share.obstacles.push(format!("The group is paused. At {here}: tandem replication resume --group {GROUP}"));
         }
+
         let mut options = protecting(before.options.clone());
         let choice = request.without_standby.or(request.standby.without_standby).or(request.leader.without_standby);
         options.synchronous = !request.is_asynchronous();
@@ -64,7 +66,8 @@ impl Change {
         options.refuse_writes_if_replaced = level >= feature_level::REPLACED_LEADERS;
         let falls_back = options.synchronous && choice == Some(WithoutStandby::Continue);
         options.alone_after.limit = falls_back.then(|| before.options.alone_after.limit.unwrap_or(ALONE_AFTER));
-        // The voters say whether there is failover. A request that was cut off may have stored only the wish for it.
+
+        // The voters say whether there is failover. A request that was cut off may have stored only the requested options.
         let record = state.candidacy(GROUP).map(|candidacy| candidacy.record());
         let has_failover = request.witness.as_ref().is_none_or(|witness| {
             record.is_some_and(|record| record.is_automatic() && record.terms.rejoin && record.terms.witness.uuid == witness.cluster_uuid)
@@ -73,9 +76,11 @@ impl Change {
         if is_known && has_failover && options == before.options {
             return None;
         }
+
         if own.is_none() || !before.options.standby {
             share.warnings.extend(losses(state, context, request));
         }
+
         let waiting = match options.alone_after.limit {
             _ if !options.synchronous => format!("Writes do not wait for {here}, so a failover loses the latest"),
             Some(limit) => format!("Without {here}, writes continue after {}", format_time(limit)),
@@ -91,6 +96,7 @@ impl Change {
         if own.is_some() && before.options.synchronous && !options.synchronous {
             share.warnings.push(format!("The pair is synchronous now. Afterwards {here} may lack acknowledged writes."));
         }
+
         let lease = record.map_or(LEASE, |record| record.terms.lease);
         let max_loss = match record {
             Some(record) if options.synchronous == before.options.synchronous => record.terms.max_loss,
@@ -102,7 +108,8 @@ impl Change {
                 if max_loss.is_zero() { String::new() } else { format!(", unless it is more than {} behind", format_time(max_loss)) };
             share.steps.push(format!("{here} takes over by itself if {leader} is lost and {} agrees{bound}.", witness.cluster_name));
         }
-        // Putting the group dates the value.
+
+        // The timestamp is set when the group is stored.
         options.alone_after.set_millis = 0;
         options.failover = links.witness_alias.clone().map(|alias| Failover {
             mode: FailoverMode::Automatic,
@@ -111,6 +118,7 @@ impl Change {
             max_loss,
             rejoin: true,
         });
+
         let FollowRule { pattern, excludes, settings, roles, .. } = FollowRule::clone(&before.rule);
         let rule = RuleRequest {
             leader_alias: Some(links.peer_alias.clone()),
@@ -149,7 +157,9 @@ impl Change {
 
 /// Returns the cluster metadata that this cluster loses by becoming a standby. Pure.
 fn losses(state: &ClusterState, context: &Context, request: &Request) -> Vec<String> {
-    let (here, leader, mut warnings) = (&state.cluster_name, &request.leader.cluster_name, Vec::new());
+    let here = &state.cluster_name;
+    let leader = &request.leader.cluster_name;
+    let mut warnings = Vec::new();
     let differences = request.leader.facts.definitions.as_ref().map(|there| there.differences(&Digests::of(state))).unwrap_or_default();
     let own = differences.iter().filter(|one| one.mismatch != Mismatch::Missing && !(one.kind == "users" && one.name == OWN_ADMINISTRATOR));
     let own: Vec<String> = own.map(|one| format!("{} ({})", one.name, one.kind)).collect();

@@ -1,4 +1,4 @@
-//! What a cluster says of itself, so that the others can trust it, reach it, and tell what it has.
+//! A cluster's description of itself, so that the others can trust it, reach it, and tell what it has.
 
 use super::inventory::Inventory;
 use super::tiers::{self, TierDemand};
@@ -23,9 +23,9 @@ pub struct Introduction {
     pub cluster_uuid: String,
     /// The transport addresses of some of its nodes. A client may replace them.
     pub seeds: Vec<String>,
-    /// The authority that its REST clients trust, in PEM; `None` unless it has made the certificate of that port itself.
+    /// The CA that its REST clients trust, in PEM; `None` unless it has made the certificate of that port itself.
     pub authority: Option<String>,
-    /// What its group does now, if it has one.
+    /// What its group does with writes while the standby is away, if it has a synchronous one.
     pub without_standby: Option<WithoutStandby>,
     /// Whether it is in an asynchronous pair.
     #[serde(default)]
@@ -62,7 +62,7 @@ pub struct Facts {
     pub(super) group: Option<Standing>,
 }
 
-/// A cluster's place in the group.
+/// A cluster's role in the group.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Standing {
@@ -91,8 +91,11 @@ impl Introduction {
 pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Introduction> {
     require_full_admin(services, context, PRIVILEGE)?;
     let state = services.cluster.read_index(context).await?;
-    let (tls, own, whole) = (services.cluster.tls(), state.groups.get(GROUP), definition::whole_cluster());
+    let tls = services.cluster.tls();
+    let own = state.groups.get(GROUP);
+    let whole = definition::whole_cluster();
     let inventory = Some(Inventory::measure(services, context, &state, &whole).await);
+
     let certificates = tls.map(|tls| tls.own_certificates()).unwrap_or_default();
     let facts = Facts {
         feature_level: state.feature_level,
@@ -120,6 +123,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
             has_witness: state.candidacy(GROUP).is_some(),
         }),
     };
+
     Ok(Introduction {
         cluster_name: state.cluster_name.clone(),
         cluster_uuid: state.cluster_uuid.clone(),

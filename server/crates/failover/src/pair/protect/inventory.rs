@@ -64,27 +64,32 @@ impl Inventory {
         let closed = indices.iter().filter(|index| index.state == IndexState::Close).map(|index| &index.uuid).collect();
         let primaries = primary_stats(services, context, state, uuids).await;
         let closed_sizes = retired::sizes_on_disk(services, context, state, closed).await;
+
         let mut inventory = Self::default();
         for index in indices {
             let primary = |shard: u32| primaries.get(&(index.uuid.clone(), shard));
             let sizes =
                 (0..index.number_of_shards()).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes + copy.stats.translog_bytes));
             let bytes = sizes.sum::<Option<u64>>().or_else(|| closed_sizes.get(&index.uuid).copied());
+
             let shards = index.number_of_shards();
             let stores: Option<Vec<u64>> = (0..shards).map(|shard| primary(shard).map(|copy| copy.stats.index_bytes())).collect();
             // Of a closed index, only the total is known.
             let shard_bytes = stores.or_else(|| Some(vec![bytes? / u64::from(shards); shards as usize])).unwrap_or_default();
+
             let shared = index.without_overrides();
             let mut placement = tiers::replicated_filters(index);
             placement.set(NUMBER_OF_REPLICAS.key, shared.number_of_replicas().to_string());
             if let Some(range) = AUTO_EXPAND_REPLICAS.explicit_text(&shared.settings) {
                 placement.set(AUTO_EXPAND_REPLICAS.key, range);
             }
+
             let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());
             let histories = index.shards.iter().take(1).map(|shard| shard.history.clone()).chain(parent).collect();
             let operations = (0..index.number_of_shards()).filter_map(primary).map(|copy| copy.stats.max_seq_no + 1).sum();
             let forks = (0..index.number_of_shards()).filter_map(|shard| primary(shard)?.fork.as_ref());
             let operations_at_fork = forks.map(|fork| fork.last.0 + 1).sum();
+
             inventory.0.insert(
                 index.name.clone(),
                 IndexSummary {
@@ -139,13 +144,16 @@ impl Inventory {
         let theirs = request.leader.facts.inventory.as_ref();
         let leader_size = theirs.map_or_else(|| "an unknown amount of data".to_owned(), Self::describe);
         share.steps.push(format!("{here} copies {leader}, which has {leader_size}."));
+
         if self.0.is_empty() {
             return;
         }
+
         share.warnings.push(format!("These indices of {here} take the state of those in {leader}, or are retired: {}.", self.list()));
         let related = |name: &String, own: &IndexSummary| own.relative_in(theirs, name);
         let has_common_history = self.0.iter().any(|(name, own)| related(name, own).is_some());
         self.0.retain(|name, own| related(name, own).is_none_or(|other| !own.is_contained_in(other)));
+
         // A former standby that is named as the leader is about as large as production, and only older.
         let newest_there = theirs.and_then(|theirs| theirs.0.values().map(|index| index.created_millis).max());
         let is_newer = self.0.iter().any(|(name, own)| related(name, own).is_some() || Some(own.created_millis) > newest_there);

@@ -1,4 +1,4 @@
-//! What ties this cluster to the others: trust, connections and consents. It adds to what is there, and replaces outdated addresses and CAs.
+//! The links to the other clusters: trust, connections and allowlists. Existing ones are extended, and outdated addresses and CAs replaced.
 
 use super::{GROUP, Introduction, Request, Role, Share, definition};
 use crate::admin::prerequisites::IDENTIFY_LIMIT;
@@ -115,6 +115,7 @@ impl Links {
             share.steps.push(format!("{} lifts its revocation of {}.", state.cluster_name, cluster.cluster_name));
             links.revocations.push(Revocation::Lift(cluster.cluster_uuid.clone()));
         }
+
         let other = match share.role {
             Role::Leader => &request.standby,
             Role::Standby => &request.leader,
@@ -123,20 +124,27 @@ impl Links {
                 return links;
             }
         };
+
         links.trust(state, other, &[DEFAULT_REMOTE_ROLE, FORWARDER_ROLE], share);
         links.peer_alias = links.connect(state, request, other, connections, share);
-        // The witness calls nobody, so it needs no trust here: the connection is pinned to its authority.
+        // The witness calls nobody, so it needs no trust here: the connection is pinned to its CA.
         if let Some(witness) = &request.witness {
             links.witness_alias = Some(links.connect(state, request, witness, connections, share));
             links.revoke_lost_witness(state, request, connections, share);
         }
+
         for consent in lacking_consents(state, &other.peer(), &definition::whole_cluster().options) {
             links.consent(state, consent, &[request.id_of(other)], share);
         }
+
         links.replicate_deletions(state, share);
         links.revoke_former_standbys(state, request, connections, share);
-        if let Some(old) = request.replaced().map(|group| &group.peer).filter(|_| share.role == Role::Leader) {
-            let (here, name) = (&state.cluster_name, &old.name);
+
+        if share.role == Role::Leader
+            && let Some(old) = request.replaced().map(|group| &group.peer)
+        {
+            let here = &state.cluster_name;
+            let name = &old.name;
             if connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == old.uuid)) {
                 share.obstacles.push(format!("{here} has a standby already, {name}, which answers."));
             } else {
@@ -226,6 +234,7 @@ impl Links {
                 ));
             }
         }
+
         let proposed = Settings::from_json(&self.settings.clone().into())?;
         if blockers.is_empty()
             && let Err(error) = services.remotes.test_changed(state, &proposed).await
@@ -236,7 +245,8 @@ impl Links {
     }
 
     fn plan_witness(&mut self, state: &ClusterState, request: &Request, share: &mut Share) {
-        let (granted, mut refused) = (WITNESS_ALLOWED_CLUSTERS.get(state), Vec::new());
+        let granted = WITNESS_ALLOWED_CLUSTERS.get(state);
+        let mut refused = Vec::new();
         for cluster in [&request.leader, &request.standby] {
             // Voting needs no role.
             self.trust(state, cluster, &[], share);
@@ -253,7 +263,9 @@ impl Links {
     /// Trusts a cluster with at least these roles. Only the certificates of a partner are replaced: a newcomer names its own UUID, and
     /// must not take the place of another trusted cluster.
     fn trust(&mut self, state: &ClusterState, cluster: &Introduction, needed: &[&str], share: &mut Share) {
-        let (here, name, facts) = (&state.cluster_name, &cluster.cluster_name, &cluster.facts);
+        let here = &state.cluster_name;
+        let name = &cluster.cluster_name;
+        let facts = &cluster.facts;
         let known = trusted_clusters(state).get(&cluster.cluster_uuid);
         let mut roles: BTreeSet<String> = known.map(|known| known.roles.clone()).unwrap_or_default();
         let added: Vec<&str> = needed.iter().copied().filter(|role| !roles.contains(*role)).collect();
@@ -263,11 +275,13 @@ impl Links {
         if state.security.is_none() || (known.is_some() && added.is_empty() && !has_new_cas && !has_new_subject) {
             return;
         }
+
         roles.extend(added.iter().map(|role| (*role).to_owned()));
         let mut change = trusted::Change { roles: Some(roles), ..trusted::Change::default() };
         if known.is_none() {
             share.steps.push(format!("{here} trusts the certificates of {name}."));
-            (change.name, change.trusted_cas) = (Some(name.clone()), Some(facts.trusted_cas.clone()));
+            change.name = Some(name.clone());
+            change.trusted_cas = Some(facts.trusted_cas.clone());
             change.nodes_dn = Some(facts.nodes_dn.clone());
         }
         if has_new_cas {
@@ -293,6 +307,7 @@ impl Links {
             self.mend(state, to, found, share);
             return found.alias.clone();
         }
+
         let name = default_alias(request.id_of(to));
         let follows_another =
             |alias: &str| state.replications.values().any(|entry| entry.leader_alias == alias && entry.leader_cluster != to.cluster_uuid);
@@ -301,6 +316,7 @@ impl Links {
             fits && one.reaches.is_none() && !follows_another(&one.alias)
         };
         let meant = all.iter().find(is_meant);
+
         let alias = meant.map_or_else(|| self.free_alias(state, all, &name), |one| one.alias.clone());
         let addresses = match meant.filter(|one| one.settings.mode == RemoteMode::Proxy) {
             Some(proxy) => &proxy.settings.addresses,
@@ -309,13 +325,15 @@ impl Links {
                 &to.seeds
             }
         };
+
         if !to.facts.fingerprints.is_empty() {
             self.settings.insert(REMOTE_FINGERPRINTS.key_for(&alias), to.facts.fingerprints.clone().into());
-            // A witness is no trusted cluster here, and a certificate from a file need not come with the authority that is pinned.
+            // A witness is no trusted cluster here, and a certificate from a file need not come with the CA that is pinned.
             if request.witness.as_ref().is_some_and(|witness| witness.cluster_uuid == to.cluster_uuid) {
                 self.settings.insert(REMOTE_TRUSTED.key_for(&alias), to.facts.trusted_cas.clone().into());
             }
         }
+
         self.unreached.push((to.cluster_name.clone(), addresses.clone()));
         share.steps.push(format!("{} connects to {} at {}, as {alias}.", state.cluster_name, to.cluster_name, addresses.join(", ")));
         alias
@@ -326,6 +344,7 @@ impl Links {
         let Connection { alias, settings, .. } = connection;
         let here = &state.cluster_name;
         let name = &to.cluster_name;
+
         let mut pinned = trusted::ca_fingerprints(&settings.trusted_cas);
         pinned.extend(settings.fingerprints.iter().cloned());
         // While the connection works, the clusters exchange their CAs by themselves.
@@ -335,6 +354,7 @@ impl Links {
             self.settings.insert(REMOTE_FINGERPRINTS.key_for(alias), to.facts.fingerprints.clone().into());
             self.settings.insert(REMOTE_TRUSTED.key_for(alias), to.facts.trusted_cas.clone().into());
         }
+
         let seeds_work = connection.seeds_answer || (has_new_cas && connection.has_open_port);
         let mut addresses = settings.addresses.clone();
         match (settings.mode, to.seeds.first()) {
@@ -349,6 +369,7 @@ impl Links {
             _ if seeds_work => return,
             _ => {}
         }
+
         if addresses != settings.addresses {
             share.steps.push(format!("{here} connects to {name} at {}, as {alias}.", addresses.join(", ")));
         }
@@ -363,7 +384,8 @@ impl Links {
             let is_set = !settings.under(&format!("cluster.remote.{alias}.")).is_empty();
             is_set || alias == self.peer_alias || all.iter().any(|one| one.alias == alias)
         };
-        let (mut alias, mut number) = (name.to_owned(), 1);
+        let mut alias = name.to_owned();
+        let mut number = 1;
         while is_taken(&alias) {
             number += 1;
             alias = format!("{name}-{number}");
@@ -385,11 +407,13 @@ impl Links {
         for (uuid, change) in self.trust {
             trusted::put(services, context, &uuid, change).await?;
         }
+
         if self.settings.is_empty() {
             return Ok(());
         }
         // A transient value would hide the new one.
-        let (state, mut transient) = (services.cluster.state(), self.settings.clone());
+        let state = services.cluster.state();
+        let mut transient = self.settings.clone();
         transient.retain(|key, _| state.transient.get(key).is_some());
         let body = Value::from_iter([("persistent", self.settings), ("transient", transient)]);
         // A former standby stays read-only until it follows.

@@ -1,4 +1,4 @@
-//! Makes one cluster the standby of another, with all that a takeover and the way back need.
+//! Makes one cluster the standby of another, with all that a failover and a failback need.
 //!
 //! A client that is an administrator in each cluster collects their [`Introduction`]s, and sends all of them to each. Each cluster then
 //! works out its own [`Share`] from what it has now, so no cluster acts on the word of another, no secret changes hands, and nothing is
@@ -54,7 +54,7 @@ pub async fn plan(services: &CcrServices, context: &Context, request: Request) -
 /// Does what is left to do in this cluster, and returns it.
 ///
 /// # Errors
-/// As [`plan`]; there are obstacles; a step fails. The steps before it stay done.
+/// As [`plan`]; there are blockers; a step fails. The steps before it stay done.
 #[tandem_common::boxed]
 pub async fn apply(services: &CcrServices, context: &Context, request: Request) -> Result<Share> {
     let request = request.oriented();
@@ -67,6 +67,7 @@ pub async fn apply(services: &CcrServices, context: &Context, request: Request) 
     {
         return Err(Error::illegal_argument(format!("{reason} If they are not, set [accept_data_loss].")));
     }
+
     if share.role != Role::Witness && services.cluster.state().pair_removal.is_some() {
         group::submit(services, context, GroupCommand::RemovePair(RemovePair::Record(None))).await?;
     }
@@ -74,6 +75,7 @@ pub async fn apply(services: &CcrServices, context: &Context, request: Request) 
     if let Some(group) = group {
         group.apply(services, context, &request.leader.peer()).await?;
     }
+
     if resumes {
         group::resume(services, context, GROUP, false).await?;
     }
@@ -87,9 +89,11 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
     let role = request.role_of(&state.cluster_uuid)?;
     let mut share = Share { role, steps: Vec::new(), obstacles: request.obstacles(), warnings: Vec::new(), needs_acceptance: None };
     let here = &state.cluster_name;
+
     if role != Role::Witness && state.pair_removal.is_some() {
         share.steps.push(format!("{here} gives up the unfinished removal of its pair."));
     }
+
     let is_new = role != Role::Witness && state.standby_group().is_none();
     let lifts_block = is_new && role == Role::Standby && CLUSTER_READ_ONLY.get(&*state);
     if lifts_block {
@@ -99,6 +103,7 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
             "{here} is read-only, as a former standby is. Name the cluster that takes the writes first, or lift {CLUSTER_READ_ONLY}."
         ));
     }
+
     let mut links = Links::plan(&state, request, &links::survey(services, &state).await, &mut share);
     links.revoke_replaced(services, &state, request, &mut share).await;
     share.obstacles.extend(links.probe(services, &state).await?);
@@ -106,6 +111,7 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
         let refusal = state.check_room_for(&definition::whole_cluster()).err();
         share.obstacles.extend(refusal.map(|error| format!("In {}, {error}.", state.cluster_name)));
     }
+
     if role == Role::Standby {
         let mut related = BTreeSet::new();
         if is_new {
@@ -116,6 +122,7 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
         capacity::check(services, context, &state, request, &related, &mut share).await;
     }
     let group = if role == Role::Standby { definition::Change::plan(&state, context, request, &links, &mut share) } else { None };
+
     let members = state.followed_group(GROUP).map(|group| state.followers_of(group)).unwrap_or_default();
     let resumes = members.iter().any(|(_, entry)| entry.pause_cause() == Some(PauseCause::PermissionMissing));
     if resumes {

@@ -1,4 +1,4 @@
-//! The clusters of a request: which of them leads, and what stands against them as a set. All of it is pure.
+//! The clusters of a request: which of them leads, and what blocks them from forming a pair. All of it is pure.
 
 use super::introduction::Standing;
 use super::{GROUP, Introduction, Role};
@@ -29,7 +29,7 @@ pub struct Request {
 pub enum WithoutStandby {
     /// It refuses them.
     Stop,
-    /// It acknowledges them alone.
+    /// It falls back to asynchronous replication.
     Continue,
 }
 
@@ -48,7 +48,7 @@ impl WithoutStandby {
 }
 
 impl Request {
-    /// Swaps leader and standby if the one follows the other, as after a takeover. Repeating a request must not move the lead.
+    /// Swaps leader and standby if the one follows the other, as after a failover. Repeating a request must not change the leader.
     pub(super) fn oriented(mut self) -> Self {
         if self.leader.facts.group.as_ref().is_some_and(|group| group.is_followed && group.peer.uuid == self.standby.cluster_uuid) {
             std::mem::swap(&mut self.leader, &mut self.standby);
@@ -79,16 +79,17 @@ impl Request {
         if is_shared || name.is_empty() || name.contains(['*', ',']) { &cluster.cluster_uuid } else { name }
     }
 
-    /// The leader's place in the group, if another cluster than the standby is its peer there.
+    /// The leader's role in the group, if another cluster than the standby is its peer there.
     pub(super) fn replaced(&self) -> Option<&Standing> {
         self.leader.facts.group.as_ref().filter(|group| !group.is_followed && group.peer.uuid != self.standby.cluster_uuid)
     }
 
-    /// Returns what a person has to put right first.
+    /// Returns the blockers that an operator has to resolve first.
     pub(super) fn obstacles(&self) -> Vec<String> {
         let mut found = Vec::new();
         for (at, (role, cluster)) in self.clusters().enumerate() {
-            let (name, facts) = (&cluster.cluster_name, &cluster.facts);
+            let name = &cluster.cluster_name;
+            let facts = &cluster.facts;
             if let Some((first, _)) = self.clusters().take(at).find(|(_, other)| other.cluster_uuid == cluster.cluster_uuid) {
                 found.push(format!("The {} and the {} are the same cluster, {name}.", first.as_str(), role.as_str()));
             }
@@ -106,7 +107,9 @@ impl Request {
                 found.push(format!("{name} has no data node, so it can only be the witness."));
             }
         }
+
         found.extend(self.against_direction());
+
         let mut groups = [&self.leader, &self.standby].into_iter().filter_map(|cluster| cluster.facts.group.as_ref());
         if self.witness.is_none() && groups.any(|group| group.has_witness) {
             found.push("The clusters have a witness; name it, or one that replaces it.".to_owned());
@@ -122,7 +125,8 @@ impl Request {
 
     /// Returns why the standby must not follow the leader.
     fn against_direction(&self) -> Option<String> {
-        let (leader, standby) = (&self.leader.cluster_name, &self.standby.cluster_name);
+        let leader = &self.leader.cluster_name;
+        let standby = &self.standby.cluster_name;
         Some(match (&self.leader.facts.group, &self.standby.facts.group) {
             (Some(own), _) if own.is_followed => format!("{leader} is the standby of a third cluster, {}.", own.peer.name),
             (_, Some(other)) if other.is_followed && other.peer.uuid == self.leader.cluster_uuid => return None,
@@ -151,7 +155,8 @@ mod tests {
 
     fn cluster(name: &str, group: Option<Standing>) -> Introduction {
         let facts = Facts { feature_level: feature_level::PROTECTION, has_data_nodes: true, group, ..Facts::default() };
-        let (cluster_name, cluster_uuid) = (name.to_owned(), name.to_uppercase());
+        let cluster_name = name.to_owned();
+        let cluster_uuid = name.to_uppercase();
         Introduction { cluster_name, cluster_uuid, seeds: Vec::new(), authority: None, without_standby: None, asynchronous: false, facts }
     }
 

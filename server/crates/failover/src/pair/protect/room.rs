@@ -73,9 +73,11 @@ fn placement_shortage(mut rooms: Vec<u64>, shards: &[&WantedShard], unsplit_byte
             None => unplaced = unplaced.saturating_add(bytes),
         }
     };
+
     for (node, lacking) in shards.iter().flat_map(|shard| &shard.holders) {
         place(&mut rooms[*node], *lacking);
     }
+
     // Shards with a choice of nodes must not take the room of those without.
     let mut shards = shards.to_vec();
     shards.sort_by_key(|shard| shard.allowed_nodes.len());
@@ -86,6 +88,7 @@ fn placement_shortage(mut rooms: Vec<u64>, shards: &[&WantedShard], unsplit_byte
             place(&mut rooms[node], shard.bytes);
         }
     }
+
     let unplaced = unplaced.saturating_add(unsplit_bytes.saturating_sub(total(&rooms)));
     (unplaced > 0).then_some(Shortage::Copies { needed, unplaced })
 }

@@ -1,4 +1,5 @@
-//! The allocation filters that the leader's indices, templates and policies ask for, and which of them no node of the standby satisfies. Pure.
+//! The allocation filters that the leader's indices, templates and policies ask for, and which of them no node of the standby satisfies.
+//! Pure.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! Restores a deleted definition, and says who may.
+//! Restores a deleted item of cluster metadata (a definition), and decides who may do that.
 
 use super::{RestoreRequest, parts};
 use crate::forwarding;
@@ -22,7 +22,7 @@ use tandem_state::definitions::{Change, Definitions, Guard, Kind};
 use tandem_state::lost_parts::Part;
 use tandem_state::standby::OWN_ADMINISTRATOR;
 
-/// The timeout for the leader's commit, and for this cluster to take it.
+/// The timeout for the leader's commit, and for this cluster to apply it.
 const RESTORE_LIMIT: Duration = Duration::from_secs(30);
 
 /// What a user wants to do with a definition.
@@ -80,11 +80,13 @@ pub(super) async fn restore(
 ) -> Result<()> {
     let command = RestoreDefinition { definition: definition.clone(), overwrite: request.overwrite, if_digest: request.if_digest };
     authorize(services, context, state, &command)?;
+
     let Some(group) = state.followed_standby_group() else { return commit(services, context, context, command).await };
     let user =
         Caller::of(services, context).ok().filter(|_| group.options.forward_requests).map(|caller| forwarded_user(services, &caller.user));
     let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command, user);
     call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
+
     let is_back =
         |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition).then_some(());
     if group.is_paused() || services.cluster.wait_for(&own(context), is_back).await.is_none() {
@@ -120,7 +122,10 @@ fn has_admin_level(services: &CcrServices, state: &ClusterState, command: &Resto
 }
 
 fn author_of(definition: &Change) -> Option<String> {
-    let text = definition.text.as_ref().filter(|_| matches!(Kind::named(&definition.kind), Some(Kind::Policy | Kind::SnapshotPolicy)))?;
+    if !matches!(Kind::named(&definition.kind), Some(Kind::Policy | Kind::SnapshotPolicy)) {
+        return None;
+    }
+    let text = definition.text.as_ref()?;
     Some(serde_json::from_slice::<Value>(text.as_bytes()).ok()?["user"]["name"].as_str()?.to_owned())
 }
 
@@ -138,7 +143,8 @@ pub(crate) async fn restore_for_standby(
     if let Some(user) = &user {
         forwarded::admit(&services.access, context, user)?;
     }
-    let (state, asked) = (services.cluster.state(), &command.definition);
+    let state = services.cluster.state();
+    let asked = &command.definition;
     let Change { kind, name, .. } = asked;
     let present = Definitions::of_cluster(&state).change(kind, name);
     let deleted = state.deleted_definitions.0.iter().rev().map(|one| &one.definition).filter(|one| one.text.is_some());
@@ -148,11 +154,12 @@ pub(crate) async fn restore_for_standby(
     let definition = known.unwrap_or_else(|| asked.with_node_filters(&present.node_filters()));
     let command = RestoreDefinition { definition, overwrite: command.overwrite, if_digest: command.if_digest.clone() };
 
-    // A revocation that a failover has lost is on record only in the standby. It grants nothing, so the standby's word is enough.
+    // A revocation that a failover has lost is on record only in the standby. It grants nothing, so the standby is trusted.
     if *kind == Kind::ApiToken.name() && asked.text.is_none() {
         let forwarded = user.and_then(|user| forwarding::admit_user(services, context, &user).ok());
         return commit(services, forwarded.as_ref().unwrap_or(context), &own(context), command).await;
     }
+
     if has_admin_level(services, &state, &command)? {
         let leader = &state.cluster_name;
         let reason = if is_known {
@@ -165,6 +172,7 @@ pub(crate) async fn restore_for_standby(
         };
         return Err(Error::named("security_exception", 403, reason));
     }
+
     // Unlike `require_cluster`, this audits no refusal.
     let may_put = access::Caller::of(&services.access, context).is_none_or(|caller| caller.grants.allows_cluster(roles::PUT_DEFINITIONS));
     if let Some(user) = user.filter(|_| !is_known && !may_put) {
@@ -172,6 +180,7 @@ pub(crate) async fn restore_for_standby(
         authorize(services, &asked, &state, &command)?;
         return commit(services, &asked, &own(context), command).await;
     }
+
     if !is_known && access::require_cluster(&services.access, context, &[roles::PUT_DEFINITIONS]).is_err() {
         let reason = format!(
             "cluster [{}] has no record of {kind} [{name}], and [{STANDBY_ALLOWED_CLUSTERS}] does not let its standby write there. Give the \
@@ -181,6 +190,7 @@ pub(crate) async fn restore_for_standby(
         );
         return Err(Error::named("security_exception", 403, reason));
     }
+
     commit(services, context, &own(context), command).await
 }
 

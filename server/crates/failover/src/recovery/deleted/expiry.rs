@@ -11,7 +11,7 @@ use tandem_state::lost_parts::LostPart;
 use tandem_state::rehearsals::{Ending, Phase};
 
 const ACTION: Action = Action("internal:replication/deleted/purge");
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time for the files of a purged index to go, and for a measurement of the disks to be committed.
 const SETTLE_TIME: Duration = Duration::from_secs(3);
 /// The old index of an online reindex does not expire sooner, because it redirects the requests in flight.
@@ -22,13 +22,15 @@ pub fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("purge-deleted", async move {
         // While disks stay full, each round purges twice as many indices as the one before.
-        let (mut batch, mut measured) = (1usize, clock::now());
+        let mut batch = 1usize;
+        let mut measured = clock::now();
         loop {
-            clock::sleep(LOOK_INTERVAL).await;
+            clock::sleep(POLL_INTERVAL).await;
             let state = owned.cluster.state();
             if !owned.cluster.is_manager() || (state.deleted_definitions.is_empty() && state.deleted_indices().next().is_none()) {
                 continue;
             }
+
             let mut commands = expired(&state, clock::wall_millis());
             let interval = DISK_CHECK_INTERVAL.get(&owned.cluster_settings()).or_else(|| DISK_CHECK_INTERVAL.default_value());
             let settling = interval.unwrap_or_default() + SETTLE_TIME;
@@ -39,8 +41,11 @@ pub fn start(services: &CcrServices) {
                     log::warn!(index = state.retired[uuid].index, "a deleted index is purged early, because a disk needs the room");
                     measured = clock::now() + settling;
                 }
-                commands.extend((!uuids.is_empty()).then_some(Command::DeleteIndex(DeleteIndex { uuids })));
+                if !uuids.is_empty() {
+                    commands.push(Command::DeleteIndex(DeleteIndex { uuids }));
+                }
             }
+
             drop(state);
             for command in commands {
                 if let Err(error) = owned.cluster.submit(&Context::background(ACTION), command).await {
@@ -51,7 +56,7 @@ pub fn start(services: &CcrServices) {
     });
 }
 
-/// Whether the branch of a rehearsal has just gone to make room. That may have been enough.
+/// Whether the branch of a DR drill has just been dropped to make room. That may have been enough.
 fn has_dropped_branch(state: &ClusterState, within: Duration) -> bool {
     let dropped = state.rehearsals.all.iter().filter(|rehearsal| rehearsal.phase == Phase::Ended(Ending::Disk));
     dropped.filter_map(|rehearsal| rehearsal.ended_millis).any(|ended| clock::wall_since(ended) < within)

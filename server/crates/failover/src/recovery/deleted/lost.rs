@@ -1,4 +1,4 @@
-//! The definitions that this cluster gave up to follow after a failover, each beside the one that it has now.
+//! The cluster metadata that this cluster discarded to follow after a failover, each item beside the one that it has now.
 
 use super::{definitions, parts};
 use serde_json::Value;
@@ -26,14 +26,14 @@ const SHOWN: [Kind; 11] = [
     Kind::LegacyTemplate,
 ];
 
-/// A definition that was given up.
+/// A definition that was discarded.
 #[derive(Clone, Debug)]
 pub struct LostDefinition {
     /// Its record, by whose id it is restored or purged.
     pub record: Arc<DeletedDefinition>,
     /// Whether another definition has its name now.
     pub is_conflict: bool,
-    /// The digest of that one, by which a restore replaces only what a person has seen.
+    /// The digest of that one, by which a restore replaces only what the operator has seen.
     pub current_digest: Option<String>,
     /// The names of the top-level fields in which the two differ.
     pub differs: Vec<String>,
@@ -51,17 +51,22 @@ pub fn lost_definitions(services: &CcrServices, context: &Context) -> Vec<LostDe
     if records.is_empty() {
         return Vec::new();
     }
-    let (now, mut found) = (Definitions::of_cluster(&state), Vec::new());
+
+    let now = Definitions::of_cluster(&state);
+    let mut found = Vec::new();
     for record in records {
         if let Some(part) = LostPart::in_state(&record.definition, &state) {
             found.extend(parts::listed(record, part));
             continue;
         }
+
         let other = now.change(&record.definition.kind, &record.definition.name);
         if other.is_like(&record.definition) {
             continue;
         }
-        let (lost, current) = (contents(&record.definition), contents(&other));
+
+        let lost = contents(&record.definition);
+        let current = contents(&other);
         let differs = lost.as_ref().zip(current.as_ref()).map(|(lost, current)| differing_fields(lost, current)).unwrap_or_default();
         let (lost, current) = if may_read(services, context, &other) { (lost, current) } else { (None, None) };
         found.push(LostDefinition {
@@ -87,7 +92,9 @@ fn may_read(services: &CcrServices, context: &Context, definition: &Change) -> b
 fn contents(definition: &Change) -> Option<Value> {
     let mut value: Value = definition.read().ok()??;
     // A policy holds the user who has stored it, with the attributes of that user's sign-in.
-    if let Some(fields) = value.as_object_mut().filter(|_| definition.kind == Kind::Policy.name()) {
+    if definition.kind == Kind::Policy.name()
+        && let Some(fields) = value.as_object_mut()
+    {
         fields.shift_remove("user");
     }
     Some(value)

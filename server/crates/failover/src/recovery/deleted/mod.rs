@@ -91,7 +91,9 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
                     deleted.name()
                 )));
             }
-            let (name, with_aliases) = (request.index.unwrap_or_else(|| deleted.name().to_owned()), request.include_aliases != Some(false));
+
+            let name = request.index.unwrap_or_else(|| deleted.name().to_owned());
+            let with_aliases = request.include_aliases != Some(false);
             for alias in deleted.aliases.keys().filter(|_| with_aliases) {
                 access::require_alias_name(&services.access, context, alias)?;
             }
@@ -130,6 +132,7 @@ pub async fn purge(services: &CcrServices, context: &Context, id: &str) -> Resul
             (Command::PurgeDefinitions(vec![id.to_owned()]), &definition.name)
         }
     };
+
     publish(services, context, command).await?;
     log::info!(name, "a deleted index or definition is purged");
     Ok(())

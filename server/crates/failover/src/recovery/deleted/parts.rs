@@ -55,6 +55,7 @@ pub(super) async fn restore(
     for (index, _) in &found.moves {
         access::require_index(&services.access, context, &found.part.permissions()[..1], index)?;
     }
+
     restore_part(services, context, RestoreDefinition { definition, overwrite: request.overwrite, if_digest: request.if_digest }).await?;
     log::info!(kind = found.part.name(), index = record.definition.name, "a lost part of an index is restored");
     if found.part != Part::Mapping || found.comparison.conflicts.is_empty() {
