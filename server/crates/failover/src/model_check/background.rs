@@ -13,7 +13,7 @@ use tandem_state::synchronous::{FollowerIndex, NotedPart};
 use tandem_state::view::FollowerPhase;
 use tandem_state::{CopyState, IndexMetadata, ReplicationEntry};
 
-/// Tasks that make more changes than this after one event never rest.
+/// Tasks that make more changes than this after one event never become idle.
 const CHANGES_MAX: usize = 100;
 
 type Task = fn(&mut World, Site) -> Option<()>;
@@ -35,7 +35,7 @@ impl World {
         }
     }
 
-    /// Lets the tasks take turns until they have made this many changes. Returns `None` if they rest before.
+    /// Lets the tasks take turns until they have made this many changes. Returns `None` if they become idle before that.
     pub(super) fn run_background(&mut self, mut changes: usize) -> Option<()> {
         let mut idle = 0;
         self.is_settled = false;

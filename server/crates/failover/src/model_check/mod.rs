@@ -3,8 +3,8 @@
 //! The cluster states, their commands, the guard of write fences, the comparison of metadata, the decisions about synchronous followers,
 //! the voting protocol and the assessment are the product's. The model supplies what lies between them: documents, links and scheduling.
 //!
-//! A step is one [`Event`], after which the background tasks run until they rest. A bounded number of steps are *races* instead: the tasks
-//! stop after a few changes, or the message to the other cluster is lost. Restarts and copies of disks have a search of their own, in
+//! A step is one [`Event`], after which the background tasks run until they are idle. A bounded number of steps are *races* instead: the
+//! tasks stop after a few changes, or the message to the other cluster is lost. Restarts and copies of disks have a search of their own, in
 //! `replaced_leader`. Races between the nodes of one cluster, and clocks, are left to the simulations.
 
 mod background;

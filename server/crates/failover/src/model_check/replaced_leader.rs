@@ -1,4 +1,4 @@
-//! Searches the histories of a pair without a witness, in which clusters restart, are put back to copies of their disks, and are cloned.
+//! Searches the histories of a pair without a witness, in which clusters restart, are restored from copies of their disks, and are cloned.
 //!
 //! The commands, the answer of the standby and the verdict are the product's. Asking is an event of its own, so every order is tried.
 
@@ -96,7 +96,7 @@ impl Scene {
             Event::CutOrHeal => world.network = if world.is_linked() { Network::Split } else { Network::Whole },
             Event::Ask(site) => self.ask(site)?,
             Event::Promote(site) => {
-                // Beside its clone, the standby is no longer told from that.
+                // While its clone runs, the standby cannot be told from the clone.
                 self.clone.is_none().then(|| world.promote(site, None))??;
             }
             Event::Rejoin(site) => {

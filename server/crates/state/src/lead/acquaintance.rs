@@ -1,25 +1,25 @@
-//! What a voter stores about the incarnations of the contenders, and about its own.
+//! What a voter stores about the incarnations of the candidates, and about its own.
 
 use crate::incarnation::{Incarnation, Mark, Presence};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// How many incarnations of one contender stay barred.
+/// How many incarnations of one candidate stay barred.
 const BARRED_MAX: usize = 16;
 
 /// What a voter knows of the incarnations of a group's clusters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Acquaintance {
-    /// The contenders other than this cluster, by UUID.
+    /// The candidates other than this cluster, by UUID.
     pub contenders: BTreeMap<String, Known>,
-    /// How often a contender has shown that this cluster has lost some of its past.
+    /// How often a candidate has shown that this cluster was rolled back.
     pub doubts: u64,
-    /// Up to where this voter has made sure that it lacks no vote.
+    /// The recovery watermark: up to it, this voter has verified that it lacks no vote.
     pub assured: Assurance,
 }
 
-/// The reasons for doubt that a voter has dealt with.
+/// The possible rollbacks that a voter has recovered from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assurance {
     /// The number of its incarnation.
@@ -28,7 +28,7 @@ pub struct Assurance {
     pub doubts: u64,
 }
 
-/// The incarnation of a contender that a voter listens to.
+/// The incarnation of a candidate that a voter listens to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Known {
     /// Increases with each change, so that a late one is refused.
@@ -39,11 +39,11 @@ pub struct Known {
     pub gap: Option<u64>,
     /// The ids of incarnations that ran beside the one that was listened to, oldest first.
     pub barred: Vec<u64>,
-    /// The address of the last of those, until a person has chosen.
+    /// The address of the last of those, until an operator has chosen.
     pub clone: Option<String>,
 }
 
-/// The incarnation of a contender that a record means.
+/// The incarnation of a candidate that a record expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Named {
     /// A point that it has reached.
@@ -63,7 +63,7 @@ impl Acquaintance {
         own.incarnations.copied > self.assured.incarnation || self.doubts > self.assured.doubts
     }
 
-    /// Returns what ends the present doubt.
+    /// Returns the watermark that marks this voter as recovered.
     pub fn assurance(&self, own: &Presence) -> Assurance {
         Assurance { incarnation: own.mark().number, doubts: self.doubts }
     }
@@ -102,7 +102,7 @@ impl Known {
         next
     }
 
-    /// Listens to `caller`, which a person has chosen. `heard` is as in [`Self::followed_by`].
+    /// Listens to `caller`, which an operator has chosen. `heard` is as in [`Self::followed_by`].
     #[must_use]
     pub fn keeping(&self, caller: &Presence, heard: Mark) -> Self {
         let (mut next, id) = (Self { clone: None, ..self.followed_by(caller, heard) }, caller.mark().id);

@@ -4,10 +4,10 @@ use super::{Lead, Phase, Record, Vote};
 use tandem_common::error::BlockReason;
 use tandem_common::{Error, planted};
 
-/// The id of the block on the indices of a group whose lead this cluster does not hold.
+/// The id of the block on the indices of a group whose leader lease this cluster does not hold.
 pub const LEAD_BLOCK: u32 = 1001;
 
-/// Whether the error says that this cluster does not hold the lead.
+/// Whether the error says that this cluster does not hold the leader lease.
 pub fn is_lead_block(error: &Error) -> bool {
     matches!(error, Error::ClusterBlock { blocks, .. } if blocks.iter().any(|block| block.id == LEAD_BLOCK))
 }
@@ -19,7 +19,7 @@ pub struct Candidacy<'a> {
     pub me: &'a str,
     /// Its state as a voter.
     pub vote: &'a Vote,
-    /// Its state as a contender.
+    /// Its state as a candidate.
     pub lead: &'a Lead,
 }
 
@@ -28,7 +28,7 @@ pub struct Candidacy<'a> {
 pub enum Blocked {
     /// The other cluster has won the newest epoch.
     LedElsewhere,
-    /// This cluster is giving the lead up.
+    /// This cluster is giving up the leader lease.
     Yielding,
     /// It has won the epoch, and has no lease in it yet.
     Opening,
@@ -51,7 +51,7 @@ impl<'a> Candidacy<'a> {
         &self.vote.record
     }
 
-    /// The UUID of the other contender.
+    /// The UUID of the other candidate.
     pub fn other(self) -> &'a str {
         &self.record().other(self.me).uuid
     }
@@ -66,19 +66,19 @@ impl<'a> Candidacy<'a> {
         self.lead.settled.as_ref().is_some_and(|settled| settled.version() == self.record().version())
     }
 
-    /// Whether the holder needs no grants: an operator has forced the lead, or no voter would elect another cluster.
+    /// Whether the holder needs no grants: an operator has forced a promotion, or no voter would elect another cluster.
     pub fn needs_no_grants(self) -> bool {
         self.lead.is_forced || !(self.record().is_automatic() || self.lead.settled.as_ref().is_none_or(|settled| settled.is_automatic()))
     }
 
-    /// Whether the other contender could still be elected as an heir.
+    /// Whether the other candidate could still be elected as an in-sync standby.
     pub fn other_may_be_in_sync(self) -> bool {
         let is_in_sync = |record: &Record| record.in_sync.contains(self.other());
         planted!(AloneBeforeHeirs, return is_in_sync(self.record()));
         is_in_sync(self.record()) || self.lead.settled.as_deref().is_some_and(is_in_sync)
     }
 
-    /// Whether writes may be acknowledged on the word of this incarnation of the other contender: a quorum knows that it is the one.
+    /// Whether the confirmations of this incarnation of the other candidate count for acknowledging writes: a quorum has stored its id.
     pub fn counts(self, incarnation: u64) -> bool {
         let agrees = |record: &Record| record.incarnations.get(self.other()).is_none_or(|named| named.mark.id == incarnation);
         planted!(CopiesTrusted, return true);

@@ -9,7 +9,7 @@ use tandem_common::{Error, Result};
 /// The maximum number of groups that a cluster votes on.
 pub const VOTES_MAX: usize = 1024;
 
-/// How many epochs a forced lead skips, so that it outranks the elections that its cluster has missed.
+/// How many epochs a forced promotion skips, so that it outranks the elections that its cluster has missed.
 const FORCED_EPOCHS: u64 = 1000;
 
 /// A change to the stored state of one record.
@@ -19,7 +19,7 @@ pub enum Change {
     Learn(Arc<Record>),
     /// Votes for a candidate in an epoch, unless a vote in that or a later epoch is stored.
     Promise(u64, String),
-    /// Makes this cluster a contender.
+    /// Makes this cluster a candidate.
     Join(Arc<Record>),
     /// Stores this cluster's own next record, in place of the given version.
     Propose(Version, Arc<Record>),
@@ -27,23 +27,23 @@ pub enum Change {
     Settle(Version),
     /// Asks the holder for a configuration.
     Want(Terms),
-    /// Makes the holder of this epoch stop taking writes, and then release the lead.
+    /// Makes the holder of this epoch stop taking writes, and then release the leader lease.
     Yield(u64),
-    /// Records whether a `_promote` request is waiting for the lead.
+    /// Records whether a `_promote` request is waiting for the leader lease.
     Claim(bool),
-    /// Takes the lead without a quorum, for a manual promotion.
+    /// Takes the leader lease without a quorum, for a manual promotion.
     Force,
     /// Switches failover off without a quorum.
     ForceOff,
-    /// Makes this cluster stop being a contender. It remains a voter.
+    /// Makes this cluster stop being a candidate. It remains a voter.
     Leave,
-    /// Stores which incarnation of a contender this voter listens to, in place of the entry with the previous serial.
+    /// Stores which incarnation of a candidate this voter listens to, in place of the entry with the previous serial.
     Know(String, Box<Known>),
-    /// Records that a contender has known this cluster at a point that it has not passed.
+    /// Records that this cluster was rolled back: a candidate has known it at a point that it has not passed.
     Doubt,
     /// Records that this voter lacks no vote.
     Assure(Assurance),
-    /// A person chooses this cluster over its copies. It concerns all records.
+    /// An operator chooses this cluster over its copies. It concerns all records.
     Keep,
 }
 
@@ -122,7 +122,7 @@ impl Leads {
         Ok(&mut self.votes.get_mut(id).ok_or_else(changed)?.acquaintance)
     }
 
-    /// Returns the state of a contender for modification, if its vote is as expected.
+    /// Returns the state of a candidate for modification, if its vote is as expected.
     fn contending(&mut self, id: &str, is_expected: impl FnOnce(&Vote) -> bool) -> Result<(&mut Vote, &mut Lead)> {
         let vote = self.votes.get_mut(id).filter(|vote| is_expected(vote)).ok_or_else(changed)?;
         let lead = self.groups.get_mut(&vote.record.group).filter(|lead| lead.id == id).ok_or_else(changed)?;

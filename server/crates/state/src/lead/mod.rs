@@ -1,4 +1,4 @@
-//! The persistent state of automatic failover: this cluster's votes, and its state as a contender for the groups that it may lead.
+//! The persistent state of automatic failover: this cluster's votes, and its state as a candidate for the groups that it may lead.
 
 mod acquaintance;
 mod candidacy;
@@ -49,15 +49,16 @@ pub struct Lead {
     pub settled: Option<Arc<Record>>,
     /// The requested configuration, which the holder is to put into the record.
     pub wanted: Option<Terms>,
-    /// Whether writes need the lead. It is set before any voter may elect another cluster, and cleared only when no voter can any more.
+    /// Whether writes need the leader lease. It is set before any voter may elect another cluster, and cleared only when no voter can any
+    /// more.
     pub is_enforced: bool,
-    /// Whether the holder has stopped taking writes in order to release the lead.
+    /// Whether the holder has stopped taking writes in order to release the leader lease.
     pub is_yielding: bool,
     /// Increases when one of the two flags above is set. All nodes have to know of it before the voters are told.
     pub fence: u64,
     /// Whether an operator has made this cluster lead without a quorum. It ends when a quorum is back.
     pub is_forced: bool,
-    /// Whether a `_promote` request is waiting for the lead.
+    /// Whether a `_promote` request is waiting for the leader lease.
     pub is_claimed: bool,
     /// Whether this cluster was the holder at an unsafe bootstrap. It only listens, until it is deposed or an operator chooses it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -65,7 +66,7 @@ pub struct Lead {
 }
 
 impl Leads {
-    /// Returns this cluster's contender state for a group with failover.
+    /// Returns this cluster's candidate state for a group with failover.
     pub fn get(&self, group: &str) -> Option<&Arc<Lead>> {
         self.groups.get(group)
     }
@@ -107,13 +108,13 @@ impl ClusterState {
         self.leads.record(group)?.terms.maintenance_until(now_millis)
     }
 
-    /// Whether writes to a group need the lead. A follower that only observes blocks nothing.
+    /// Whether writes to a group need the leader lease. A follower that only observes blocks nothing.
     pub fn enforces_lead(&self, candidacy: Candidacy<'_>) -> bool {
         let follows = || self.groups.get(&candidacy.record().group).is_some_and(|group| group.is_followed());
         candidacy.lead.is_enforced && (candidacy.record().is_automatic() || !follows())
     }
 
-    /// Returns the group whose lead is needed to change or create the index `name`. A follower index has a block of its own.
+    /// Returns the group whose leader lease is needed to change or create the index `name`. A follower index has a block of its own.
     pub fn lead_over(&self, name: &str) -> Option<Candidacy<'_>> {
         if self.leads.groups.is_empty() {
             return None;

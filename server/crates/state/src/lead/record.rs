@@ -1,4 +1,4 @@
-//! The record that the voters of a group store: who holds the lead, in which epoch, and who may succeed it.
+//! The record that the voters of a group store: who holds the leader lease, in which epoch, and who may succeed it.
 
 use super::super::UseRoles;
 use super::super::groups::Peer;
@@ -42,7 +42,7 @@ pub struct Record {
     pub terms: Terms,
     /// The witness that is being replaced. Until it is gone, a quorum needs a majority with each witness.
     pub old_witness: Option<Peer>,
-    /// The incarnation of each contender that `holder` and `heirs` mean, by UUID. A contender below feature level 11 has none.
+    /// The incarnation of each candidate that `holder` and `in_sync` refer to, by UUID. A candidate below feature level 11 has none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub incarnations: BTreeMap<String, Named>,
 }
@@ -50,7 +50,7 @@ pub struct Record {
 /// The phase of an epoch. It only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// The holder has won the election and is promoting its indices. The heirs are still those of the previous epoch.
+    /// The holder has won the election and is promoting its indices. The in-sync set is still that of the previous epoch.
     Taken,
     /// As `Taken`, but a `_promote` request does the promotion.
     TakenByHand,
@@ -63,13 +63,13 @@ pub enum Phase {
 /// The configuration of failover, as all voters know it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
-    /// Whether the lead is enforced.
+    /// Whether the leader lease is enforced.
     pub mode: Mode,
     /// The third voter.
     pub witness: Peer,
     /// How long a grant lasts. It never shrinks, because a restarted voter waits for the lease that it has stored.
     pub lease: Duration,
-    /// The maximum lag with which a follower that is not an heir may take over; zero if it may not.
+    /// The maximum lag with which a follower that is not in sync may take over; zero if it may not.
     pub max_loss: Duration,
     /// Whether a former leader automatically follows the new one.
     pub rejoin: bool,
@@ -80,12 +80,12 @@ pub struct Terms {
     pub maintenance_until_millis: Option<i64>,
 }
 
-/// Whether the lead is enforced.
+/// Whether the leader lease is enforced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Mode {
     /// Leases are renewed, but nothing depends on them.
     Observe,
-    /// Writes need the lead, and the follower takes over.
+    /// Writes need the leader lease, and the follower takes over.
     Automatic,
     /// Failover has been switched off. Voters keep the record, so that a follower that missed it cannot win an election.
     Off,
@@ -108,12 +108,12 @@ impl Terms {
         self.maintenance_until_millis.filter(|until| now_millis < *until)
     }
 
-    /// The interval at which a contender calls each voter.
+    /// The interval at which a candidate calls each voter.
     pub fn heartbeat(&self) -> Duration {
         (self.lease / 6).min(Duration::from_secs(1))
     }
 
-    /// How long an incarnation of a contender must not have called, before a voter listens to another.
+    /// How long an incarnation of a candidate must not have called, before a voter listens to another.
     pub fn silence(&self) -> Duration {
         self.heartbeat() * 2 + self.retry_pause()
     }
@@ -135,7 +135,7 @@ impl Terms {
 }
 
 impl Record {
-    /// Returns the first record of a group. Its mode is `Observe`, because the leader's nodes do not enforce the lead yet.
+    /// Returns the first record of a group. Its mode is `Observe`, because the leader's nodes do not enforce the leader lease yet.
     pub fn first(id: String, group: String, leader: Peer, follower: Peer, terms: Terms) -> Self {
         Self {
             id,
@@ -157,7 +157,7 @@ impl Record {
         (self.epoch, self.revision)
     }
 
-    /// Whether the lead is enforced.
+    /// Whether the leader lease is enforced.
     pub fn is_automatic(&self) -> bool {
         self.terms.mode == Mode::Automatic
     }
@@ -167,12 +167,12 @@ impl Record {
         self.contenders[0].uuid == uuid || self.contenders[1].uuid == uuid
     }
 
-    /// Returns the contender other than `uuid`.
+    /// Returns the candidate other than `uuid`.
     pub fn other(&self, uuid: &str) -> &Peer {
         &self.contenders[usize::from(self.contenders[0].uuid == uuid)]
     }
 
-    /// Returns the contenders and the witnesses.
+    /// Returns the candidates and the witnesses.
     pub fn voters(&self) -> impl Iterator<Item = &Peer> {
         self.contenders.iter().chain([&self.terms.witness]).chain(&self.old_witness)
     }

@@ -1,5 +1,5 @@
-//! A contender is one of the two clusters that have the data of a group. While it holds the lead, it renews its lease and revises the
-//! record. Otherwise it waits to stand for election.
+//! A candidate is one of the two clusters that have the data of a group. While it holds the leader lease, it renews the lease and revises
+//! the record. Otherwise it waits to stand for election.
 
 use super::election::Election;
 use super::handover::{Fault, Handover, StandbyFitness};
@@ -14,19 +14,19 @@ use tandem_common::planted;
 use tandem_state::incarnation::Presence;
 use tandem_state::lead::{Candidacy, Change, Mode, Named, Phase, Record, Terms, Version};
 
-/// How long the winner of an election may take to promote its indices before it releases the lead.
+/// How long the winner of an election may take to promote its indices before it releases the leader lease.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(60);
 /// How long a `_promote` claim lasts beyond the time for an election. It must expire, because the requesting node may have died.
 const CLAIM_LIMIT: Duration = Duration::from_secs(120);
 
-/// What a contender needs to know about its cluster, besides the stored lead.
+/// What a candidate needs to know about its cluster, besides the stored election state.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Situation {
     /// Whether the group is followed here.
     pub follows: bool,
     /// Whether the indices could accept writes: on a follower, after a promotion; on a leader, on at least one shard.
     pub is_fit: bool,
-    /// Whether the other contender has every acknowledged write, and all further ones wait for it.
+    /// Whether the other candidate has every acknowledged write, and all further ones wait for it.
     pub is_complete: bool,
     /// An upper bound on this follower's lag; `None` if unknown.
     pub lag: Option<Duration>,
@@ -36,9 +36,9 @@ pub struct Situation {
     pub fenced: u64,
     /// Whether this cluster may lack what the incarnation in the record has confirmed; see [`Contender::is_copy`].
     pub is_copy: bool,
-    /// Whether this cluster's own voter has heard the incarnation of the other contender that it has stored.
+    /// Whether this cluster's own voter has heard the incarnation of the other candidate that it has stored.
     pub hears_other: bool,
-    /// The version of the record under which the other contender was last seen to have caught up.
+    /// The version of the record under which the other candidate was last seen to have caught up.
     pub compared: Option<Version>,
     /// Whether the maintenance window of the stored record is active, by this cluster's wall clock.
     pub is_in_maintenance: bool,
@@ -46,13 +46,13 @@ pub struct Situation {
     pub fault: Option<Fault>,
     /// How fit this cluster is to take over.
     pub own_fitness: StandbyFitness,
-    /// What the other cluster has just said about that.
+    /// How fit the other cluster has just said it is.
     pub standby_fitness: Option<StandbyFitness>,
     /// Whether this cluster manager is about to resign, and the other nodes can elect a successor.
     pub is_manager_leaving: bool,
-    /// Whether the leader has just said that of itself, or may only be overloaded.
+    /// Whether the leader has just announced a resignation of its cluster manager, or may only be overloaded.
     pub is_leader_busy: bool,
-    /// Whether the other contender has fallen silent in a switchover to it.
+    /// Whether the other candidate has fallen silent in a switchover to it.
     pub is_switchover_deserted: bool,
 }
 
@@ -67,13 +67,13 @@ pub enum Step {
     Fence(u64),
     /// Promote the indices of the group.
     Promote,
-    /// Follow the other contender.
+    /// Follow the other candidate.
     Rejoin,
-    /// Find out whether the other contender has caught up, and say so in [`Situation::compared`].
+    /// Find out whether the other candidate has caught up, and say so in [`Situation::compared`].
     Compare,
 }
 
-/// The cluster manager's in-memory state as the contender for one group.
+/// The cluster manager's in-memory state as the candidate for one group.
 #[derive(Debug, Default)]
 pub struct Contender {
     renewals: Renewals,
@@ -144,7 +144,7 @@ impl Contender {
         }
         let mut steps = Vec::from_iter(self.assure(candidacy));
         if self.is_stranger(candidacy) {
-            // It only listens, until the other contender has taken over.
+            // It only listens, until the other candidate has taken over.
             self.election.review(record, self.highest_epoch, now);
             steps.extend(self.election.due(record, record.terms.heartbeat(), now).into_iter().map(Step::Send));
             return steps;
@@ -207,14 +207,14 @@ impl Contender {
         self.introduction.own.as_ref().zip(candidacy.record().incarnations.get(candidacy.me).copied())
     }
 
-    /// A contender that may have forgotten a vote learns what it has agreed to with the witness from that, and the rest from its caller.
+    /// A candidate that may have forgotten a vote learns from the witness what the two have agreed, and the rest from its caller.
     fn assure(&self, candidacy: Candidacy<'_>) -> Option<Step> {
         let (acquaintance, own) = (&candidacy.vote.acquaintance, self.introduction.own.as_ref()?);
         let is_informed = acquaintance.is_unsure(own) && self.introduction.has_told_all(&candidacy.record().terms.witness.uuid);
         is_informed.then(|| Step::Commit(Change::Assure(acquaintance.assurance(own))))
     }
 
-    /// Makes the record mean this incarnation of this cluster.
+    /// Makes the record name this incarnation of this cluster.
     fn signed(&self, me: &str, mut record: Record) -> Record {
         if let Some(own) = &self.introduction.own {
             record.incarnations.insert(me.to_owned(), Named { mark: own.mark(), is_unproven: false });
@@ -227,7 +227,8 @@ impl Contender {
         record.voters().flat_map(|voter| self.introduction.clones(&voter.uuid)).any(|clones| clones.cluster == candidacy.other())
     }
 
-    /// Returns the next revision, if the follower has a new incarnation or a clone. Unless it has only restarted, it is no heir in it.
+    /// Returns the next revision, if the follower has a new incarnation or a clone. Unless it has only restarted, it leaves the in-sync
+    /// set.
     fn with_follower(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Record> {
         let (record, other) = (candidacy.record(), candidacy.other());
         let before = record.incarnations.get(other).copied();
@@ -249,10 +250,10 @@ impl Contender {
         })
     }
 
-    /// Returns the next step towards making a complete follower an heir.
+    /// Returns the next step towards adding a fully synchronous follower to the in-sync set.
     fn make_in_sync(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Step> {
         let record = candidacy.record();
-        // Any copy would pass for an heir whose incarnation the record does not name.
+        // Any copy would pass for an in-sync standby whose incarnation the record does not name.
         let is_unnamed = !record.incarnations.contains_key(candidacy.other()) && self.introduction.may_name(candidacy.other());
         if is_unnamed || self.is_cloned(candidacy) {
             return None;
@@ -298,7 +299,8 @@ impl Contender {
         }
     }
 
-    /// Returns the next step in the `Open` phase. Removing an heir has priority, because writes are blocked until that is stored.
+    /// Returns the next step in the `Open` phase. Removing an in-sync standby has priority, because writes are blocked until that is
+    /// stored.
     fn lead(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Step> {
         let (record, lead) = (candidacy.record(), candidacy.lead);
         let is_in_sync = record.in_sync.contains(candidacy.other());
@@ -334,7 +336,7 @@ impl Contender {
         self.election.review(record, self.highest_epoch, now);
         let is_needed = match record.phase {
             _ if !candidacy.is_holder() => situation.is_free,
-            // After a release, give the other contender time to win first.
+            // After a release, give the other candidate time to win first.
             Phase::Released => {
                 candidacy.lead.is_claimed || situation.is_switchover_deserted || self.phase_lasts(record.terms.lease * 2, now)
             }
@@ -345,11 +347,11 @@ impl Contender {
             return;
         }
         let standing = Standing::of(candidacy, situation);
-        // A cluster that still has the leader indices may take the lead back, as after a switchover that was given up.
+        // A cluster that still has the leader indices may take the leader lease back, as after a switchover that was given up.
         let is_pause_excused =
             situation.is_in_maintenance || (situation.is_leader_busy && record.phase == Phase::Open && self.election.epoch().is_none());
         let is_suspended = is_pause_excused && situation.follows && matches!(standing, Standing::InSync | Standing::WithinMaxLoss);
-        // A release can cross a change to `Observe`. The holder then has to take the lead back.
+        // A release can cross a change to `Observe`. The holder then has to take the leader lease back.
         let stands = standing.may_stand() && !is_suspended && (record.is_automatic() || candidacy.is_holder());
         if stands && self.election.has_quorum(record, now) {
             match self.election.epoch() {

@@ -10,7 +10,7 @@ use tandem_state::groups::Peer;
 use tandem_state::incarnation::Presence;
 use tandem_state::lead::{Change, Leads, Mode, Named, Record, Terms};
 
-/// A running incarnation of a contender.
+/// A running incarnation of a candidate.
 #[derive(Clone)]
 struct Running {
     uuid: &'static str,
@@ -43,7 +43,7 @@ struct Witness {
 }
 
 impl Witness {
-    /// East leads with a lease of 6 s, and the first incarnation of west is an heir.
+    /// East leads with a lease of 6 s, and the first incarnation of west is in sync.
     fn new() -> Self {
         let (peer, lease) = (|uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() }, Duration::from_secs(6));
         let terms = Terms {

@@ -2,7 +2,7 @@
 //!
 //! Both stages count only replies to the candidate's newest record. A voter that knows a newer record returns it, and the election
 //! restarts. The winner has therefore checked its eligibility against the newest record of a quorum. That record is at least as new as any
-//! list of heirs that a write has relied on.
+//! in-sync set that a write has relied on.
 
 use super::{Ask, Reply, Request, Situation};
 use serde::{Deserialize, Serialize};

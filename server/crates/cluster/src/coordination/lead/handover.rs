@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
 
-/// How long a cluster that has handed over takes no handover back.
+/// How long a cluster that has handed over accepts no handover back.
 const HANDBACK_WAIT: Duration = Duration::from_secs(60);
 /// The pause after a handover that the standby has not taken. Each attempt stops the writes that still work.
 const RETRY_WAIT: Duration = Duration::from_secs(300);

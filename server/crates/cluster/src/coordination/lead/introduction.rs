@@ -1,10 +1,10 @@
-//! A contender's side of [the screening](super::screen): what it tells each voter about itself, and what the voters have answered.
+//! A candidate's side of [the screening](super::screen): what it tells each voter about itself, and what the voters have answered.
 
 use super::{Caller, Clones, Objection, Remarks, Reply};
 use std::collections::BTreeMap;
 use tandem_state::incarnation::{Mark, Presence};
 
-/// What a contender has told and heard since its cluster manager was elected.
+/// What a candidate has told and heard since its cluster manager was elected.
 #[derive(Debug, Default)]
 pub(super) struct Introduction {
     /// `None` below feature level 11.

@@ -1,10 +1,10 @@
-//! The lead as a lease, and the two checks that a request has to pass.
+//! The leader lease, and the two checks that a request has to pass.
 
 use tandem_common::env::clock::Instant;
 use tandem_common::planted;
 use tandem_state::lead::{Blocked, Candidacy};
 
-/// A lease on the lead, timed by the local node's clock. A later epoch or expiry compares greater.
+/// A leader lease, timed by the local node's clock. A later epoch or expiry compares greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Held {
     /// The epoch in which it is valid.
@@ -13,10 +13,10 @@ pub struct Held {
     pub until: Instant,
 }
 
-/// Checks that a node holds the lead, and returns its epoch.
+/// Checks that a node holds the leader lease, and returns its epoch.
 ///
 /// # Errors
-/// The reason why the node does not hold the lead.
+/// The reason why the node does not hold the leader lease.
 pub fn may_serve(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant) -> Result<u64, Blocked> {
     let epoch = candidacy.open_epoch()?;
     match held.filter(|held| held.epoch == epoch) {
@@ -26,11 +26,11 @@ pub fn may_serve(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant) -> 
     }
 }
 
-/// Checks that a write may be acknowledged. Call it after the write's last wait. `is_complete` means that the other contender is known to
+/// Checks that a write may be acknowledged. Call it after the write's last wait. `is_complete` means that the other candidate is known to
 /// have the write.
 ///
 /// # Errors
-/// The lead is not held, or the other contender could take over without the write.
+/// The leader lease is not held, or the other candidate could take over without the write.
 pub fn may_acknowledge(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant, is_complete: bool) -> Result<u64, Blocked> {
     let mut serves = may_serve(candidacy, held, now);
     planted!(LeadCheckedBeforeWait, serves = Ok(candidacy.record().epoch));

@@ -1,4 +1,4 @@
-//! The requests from a contender to a voter, and the replies. They are sent as JSON, so the names must not change between releases.
+//! The requests from a candidate to a voter, and the replies. They are sent as JSON, so the names must not change between releases.
 
 use super::StandbyFitness;
 use serde::{Deserialize, Serialize};
@@ -26,11 +26,11 @@ pub struct Request {
 pub struct Caller {
     /// What it says about itself.
     pub presence: Presence,
-    /// That of the voter's last reply.
+    /// The nonce of the voter's last reply.
     pub nonce: Option<u64>,
     /// The point that the voter had reached by that reply.
     pub voter: Option<Mark>,
-    /// Whether it stands for election because the record names it as an heir.
+    /// Whether it stands for election because the record names it as an in-sync standby.
     #[serde(rename = "stands_as_heir")]
     pub stands_as_in_sync: bool,
     /// Whether the leader should hand over to it.
@@ -79,20 +79,20 @@ pub struct Remarks {
     pub mark: Option<Mark>,
     /// Why it refuses the caller.
     pub objection: Option<Objection>,
-    /// The contenders of which it has heard two at once.
+    /// The candidates of which it has heard two at once.
     pub clones: Vec<Clones>,
 }
 
-/// Why a voter refuses a contender whatever the record says. The gravest is last.
+/// Why a voter refuses a candidate whatever the record says. The gravest is last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Objection {
     /// The caller is a new incarnation, and the previous one may still run.
     Waiting,
     /// The voter itself may have forgotten a vote.
     Unsure,
-    /// The caller is not the heir that the record means.
+    /// The caller is not the in-sync incarnation that the record names.
     Behind,
-    /// Another cluster with the caller's UUID has run beside it, and no person has chosen yet.
+    /// Another cluster with the caller's UUID has run beside it, and no operator has chosen yet.
     Cloned,
     /// The voter listens to that other cluster.
     Barred,

@@ -45,7 +45,7 @@ impl Renewals {
         let kept = request.caller.as_ref().map_or(0, |caller| caller.presence.incarnations.kept_millis);
         link.barred = match reply {
             Some(reply) => (reply.remarks.objection == Some(Objection::Barred)).then_some(kept),
-            // Only a person overrules a voter that has gone silent.
+            // Only an operator overrules a voter that has gone silent.
             None => link.barred.filter(|before| *before == kept),
         };
         let Some(reply) = reply else {

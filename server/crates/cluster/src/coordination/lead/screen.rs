@@ -1,4 +1,4 @@
-//! Decides which incarnation of each contender a voter listens to, and finds two that run at the same time.
+//! Decides which incarnation of each candidate a voter listens to, and finds two that run at the same time.
 //!
 //! A request alone proves nothing, because it may have been under way since before its sender died. So every reply carries a nonce, which
 //! the next request repeats: that incarnation was alive after the reply.
@@ -11,7 +11,7 @@ use tandem_common::planted;
 use tandem_state::incarnation::Mark;
 use tandem_state::lead::{Change, Known, Vote};
 
-/// How many incarnations of one contender are remembered.
+/// How many incarnations of one candidate are remembered.
 const SIGHTINGS_MAX: usize = 8;
 /// How often at most the leader stores how far its follower has come. In between, only its memory has that. A witness stores every step:
 /// its vote decides when the leader is lost, and its commits hold up nothing else.
@@ -26,7 +26,7 @@ pub(super) struct Screen {
     count: u64,
     began: Option<Instant>,
     stored: Option<Instant>,
-    /// By the UUID of the contender.
+    /// By the UUID of the candidate.
     sightings: BTreeMap<String, Vec<Sighting>>,
 }
 
@@ -63,12 +63,12 @@ impl Screen {
         self.echoed(caller) > 0
     }
 
-    /// Whether this incarnation of a contender has called.
+    /// Whether this incarnation of a candidate has called.
     pub(super) fn has_heard(&self, uuid: &str, id: u64) -> bool {
         self.sighting(uuid, id).is_some()
     }
 
-    /// Judges a request of the contender `uuid` to the voter `me`.
+    /// Judges a request of the candidate `uuid` to the voter `me`.
     pub(super) fn judge(&mut self, vote: &Vote, me: &str, uuid: &str, caller: &Caller, now: Instant) -> Verdict {
         let (began, this, presence) = (*self.began.get_or_insert(now), self.note(uuid, caller, now), &caller.presence);
         let store = |known: Known| Verdict::Store(Change::Know(uuid.to_owned(), Box::new(known)));

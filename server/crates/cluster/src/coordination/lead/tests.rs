@@ -161,7 +161,7 @@ fn a_full_witness_makes_room_only_by_dropping_a_failover_that_is_off() {
     assert!(leads.votes.len() == VOTES_MAX && !leads.votes.contains_key("5"));
 }
 
-/// Returns the steps of a contender over a minute in which the standby is in sync and every voter grants every request.
+/// Returns the steps of a candidate over a minute in which the standby is in sync and every voter grants every request.
 fn steps_with_willing_voters(me: &str, claim: &Change, situation: &Situation) -> Vec<Step> {
     let record = Record { in_sync: ["east".to_owned(), "west".to_owned()].into(), ..record() };
     let mut leads = Leads::default();

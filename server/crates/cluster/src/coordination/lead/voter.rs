@@ -21,7 +21,7 @@ pub struct Voter {
     seen: Option<(String, Duration, bool)>,
     ticket: u64,
     screen: Screen,
-    /// While this voter may have forgotten a vote: the contenders that have shown it their records since.
+    /// While this voter may have forgotten a vote: the candidates that have shown it their records since.
     informed_by: BTreeSet<String>,
 }
 
@@ -57,7 +57,7 @@ impl Voter {
         self.bound.as_ref().is_some_and(|(to, until)| is_void(to) || now >= *until)
     }
 
-    /// Whether the incarnation of a contender that `vote` has stored has called this cluster manager.
+    /// Whether the incarnation of a candidate that `vote` has stored has called this cluster manager.
     pub fn has_heard(&self, vote: &Vote, contender: &str) -> bool {
         vote.acquaintance.contenders.get(contender).is_some_and(|known| self.screen.has_heard(contender, known.id()))
     }
@@ -77,7 +77,7 @@ impl Voter {
     ) -> Decision {
         let learn = || Decision::Store(Change::Learn(Arc::clone(&request.record)));
         let Some(vote) = vote else { return learn() };
-        // This cluster's own contender is no copy of it.
+        // This cluster's own candidate is no copy of it.
         let screening = own.filter(|_| caller != request.to);
         let may_amend = own.is_some() && (vote.record.incarnations.is_empty() || caller == vote.record.holder);
         let mut decision = match screening.map_or(Verdict::Listen, |own| self.identify(vote, own, caller, request, now)) {
@@ -121,7 +121,7 @@ impl Voter {
             if request.caller.as_ref().is_none_or(|caller| self.screen.is_fresh(caller)) {
                 self.informed_by.insert(uuid.to_owned());
             }
-            // Every quorum has a contender, so the two know all that a witness has agreed to. For a contender, see `Contender::poll`.
+            // Every quorum has a candidate, so the two know all that a witness has agreed to. For a candidate, see `Contender::poll`.
             let is_informed = self.informed_by.len() == record.contenders.len() || !record.is_automatic();
             return if is_informed {
                 Verdict::Store(Change::Assure(acquaintance.assurance(own)))
@@ -172,10 +172,10 @@ impl Voter {
         Decision::Reply(Reply { is_granted, ticket: self.ticket, epoch: vote.epoch, newer, remarks: Remarks::default() })
     }
 
-    /// Checks that the cluster `me` is a voter of the request's group, and that `caller` is one of its contenders.
+    /// Checks that the cluster `me` is a voter of the request's group, and that `caller` is one of its candidates.
     ///
     /// # Errors
-    /// `security_exception` if the caller is not a contender; `illegal_argument_exception` for an invalid request.
+    /// `security_exception` if the caller is not a candidate; `illegal_argument_exception` for an invalid request.
     pub fn check(me: &str, vote: Option<&Vote>, caller: &str, request: &Request) -> Result<()> {
         let record = &request.record;
         record.check()?;

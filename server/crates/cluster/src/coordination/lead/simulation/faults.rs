@@ -27,7 +27,7 @@ pub(super) enum Fault {
     Restart(u64),
     /// Its cluster manager is suspended, while its data node keeps running.
     Sleep(u64),
-    /// The holder is asked to hand the lead over.
+    /// The holder is asked to hand the leader lease over.
     Yield,
     /// The holder is asked to change the witness or the mode.
     Configure,

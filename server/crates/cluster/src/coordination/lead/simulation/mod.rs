@@ -1,4 +1,4 @@
-//! A seeded simulation of the protocol: two contenders and two witnesses, under lost, late and one-way messages, restarts, suspended
+//! A seeded simulation of the protocol: two candidates and two witnesses, under lost, late and one-way messages, restarts, suspended
 //! cluster managers, old copies of disks and drifting clocks, while an operator switches the leader, the witness and the mode.
 //!
 //! Raft and the data are reduced to what the protocol relies on. `TANDEM_ROUNDS=full` runs many more seeds.

@@ -11,7 +11,7 @@ use tandem_state::groups::Peer;
 use tandem_state::incarnation::Presence;
 use tandem_state::lead::{Candidacy, Change, Leads, Mode, Record, Terms, Version};
 
-/// The UUIDs of the clusters. The first two are the contenders.
+/// The UUIDs of the clusters. The first two are the candidates.
 pub(super) const NAMES: [&str; 4] = ["east", "west", "north", "south"];
 /// The name of the group, and the id of its record.
 pub(super) const GROUP: &str = "shop";
@@ -31,7 +31,7 @@ pub(super) struct Cluster {
     pub(super) leads: Leads,
     pub(super) presence: Presence,
     pub(super) follows: bool,
-    /// Whether every write waits for the other contender.
+    /// Whether every write waits for the other candidate.
     pub(super) is_complete: bool,
     /// How many of the acknowledged writes it has.
     pub(super) has: u64,
@@ -230,7 +230,7 @@ impl World {
         Ok(())
     }
 
-    /// Lets the cluster manager of a contender act, and gives its data node the lease.
+    /// Lets the cluster manager of a candidate act, and gives its data node the lease.
     fn poll(&mut self, at: usize) {
         let (now, time) = (self.now(at), self.time);
         let cluster = &mut self.clusters[at];
@@ -325,7 +325,7 @@ impl World {
         }
     }
 
-    /// Whether the other contender is following this one right now.
+    /// Whether the other candidate is following this one right now.
     fn is_followed(&self, at: usize) -> bool {
         let (other, time) = (1 - at, self.time);
         let is_linked = time >= self.cut_until[at][other] && time >= self.cut_until[other][at] && time >= self.clusters[other].down_until;
