@@ -96,15 +96,18 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     let mut before = services.cluster.state();
     let original = before.has_staged_indices().then(|| request.clone());
     let mut response = run_once(services, context, request, origin, original.as_ref().map(|_| &*before)).await?;
+
     while let Some(original) = &original {
         let is_altered =
             |position: &usize| response.items[*position].outcome.as_ref().is_err_and(|error| error.is(ErrorKind::IndexAltered));
         let positions: Vec<usize> = (0..response.items.len()).filter(is_altered).collect();
         let Some(old) = positions.first().and_then(|first| before.indices.get(&response.items[*first].index)) else { break };
+
         let has_switched = |state: &ClusterState| state.live_index(&old.uuid).is_none().then_some(());
         if services.cluster.wait_for(&context.within(SWITCH_TIMEOUT), has_switched).await.is_none() {
             break;
         }
+
         before = services.cluster.state();
         let items = positions.iter().map(|position| original.items[*position].clone()).collect();
         let again = BulkRequest { items, refresh: original.refresh, wait_for_active_shards: original.wait_for_active_shards.clone() };
@@ -114,6 +117,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         }
         response.took = clock::now().saturating_duration_since(began).saturating_sub(response.ingest_took.unwrap_or_default());
     }
+
     services.requests.count_writes(&response.items);
     services.metric_history.count_write(response.took);
     Ok(response)
@@ -131,16 +135,20 @@ async fn run_once(
     let began = clock::now();
     let conditions = validate(&request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
+
     // From here on each item has an outcome of its own, and a lack of memory fails only those that are not sequenced yet.
     budget::commit();
     let mut batch = Batch { writes: request.items, conditions, settled: BTreeMap::new() };
     let mut permissions = Permissions::new(services, context);
     permissions.check(&mut batch);
+
+    // A follower resolves write aliases and missing indices first, because the index decides which pipelines run.
     let mut unknown = UnknownNames::default();
     if !services.cluster.state().groups.is_empty() {
         forward::prepare(services, context, &mut batch).await;
         unknown = UnknownNames::of(&services.cluster.state(), &batch);
     }
+
     let failures = FailureLimit::new(services);
     let ingested = pipelines::run(services, context, &mut batch, origin, &failures).await;
     let ingest_took = ingested.as_ref().map(|ingested| ingested.took);
@@ -148,12 +156,16 @@ async fn run_once(
         // A pipeline may have chosen another index.
         permissions.check(&mut batch);
     }
+
     forward::refuse_left_out(&services.cluster.state(), context, &mut batch);
     let missing = create_missing(services, context, &batch, &unknown).await;
+
     // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short timeouts.
     let preparation = clock::now().saturating_duration_since(began).saturating_sub(forward::counted_hold(services, context));
     let context = &Context { deadline: context.deadline + preparation, ..context.clone() };
     let state = services.cluster.state();
+
+    // Each item gets its slot in the response now, in request order. A routed item holds a placeholder until its shard responds.
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
     let mut groups: BTreeMap<(&str, u32), ShardBulk> = BTreeMap::new();
     let mut routing_memory = None;
@@ -163,19 +175,23 @@ async fn run_once(
             items.push(BulkItemResponse { action, index: write.index, id: write.id, outcome });
             continue;
         }
+
         let mut asked = (write.index.clone(), write.id.clone());
         let routing_bytes = write.routing.as_ref().map_or(0, String::len);
         let routed = unknown.check(&state, position).and_then(|()| route_item(&state, &missing, write, condition));
         let routed = routed.and_then(|routed| {
+            // Any pipelines that ran were those of the old index. If an online reindex has switched since, the item must start over.
             if let Some(old) = before.and_then(|before| before.indices.get(&routed.0.name)) {
                 state.refuse_altered(&old.uuid).inspect_err(|_| asked.0.clone_from(&old.name))?;
             }
+
             let added = routed.2.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
             if added > UNCOUNTED_ROUTING_BYTES_MAX {
                 routing_memory.get_or_insert_with(|| services.enter(Action::BULK)).grow(added as u64)?;
             }
             Ok(routed)
         });
+
         match routed.and_then(|routed| permissions.check_restrictions(routed.0, &routed.2.action).map(|()| routed)) {
             Ok((index, shard, item)) => {
                 items.push(BulkItemResponse {
@@ -198,6 +214,7 @@ async fn run_once(
             }
         }
     }
+
     let groups: Vec<ShardBulk> = groups.into_values().collect();
     let wanted = request.wait_for_active_shards.as_deref();
     let shard_bulks = u32::try_from(groups.len()).unwrap_or(u32::MAX);
@@ -211,6 +228,7 @@ async fn run_once(
             }
         }
     }
+
     let took = clock::now().saturating_duration_since(began).saturating_sub(ingest_took.unwrap_or_default());
     Ok(BulkResponse { took, ingest_took, items })
 }
@@ -237,7 +255,10 @@ fn check_append_only(index: &IndexMetadata, write: &DocumentWrite) -> Result<()>
         (DocumentAction::Index { .. }, Some(id)) => format!(" with a custom document id {id}"),
         _ => String::new(),
     };
-    let (operation, key, name) = (write.action.name().to_uppercase(), APPEND_ONLY.key, &index.name);
+
+    let operation = write.action.name().to_uppercase();
+    let key = APPEND_ONLY.key;
+    let name = &index.name;
     let reason = format!("Operation [{operation}] is not allowed{with} as setting `{key}` is enabled for this index: {name}");
     Err(Error::Validation { reasons: vec![reason] })
 }
@@ -330,6 +351,7 @@ fn route_item<'s>(
     }
     state.refuse_former_branch(&write.index)?;
     streams::check_write(state, &write)?;
+
     let index = index_names::write_index(state, &write.index).map_err(|error| match error {
         Error::IndexNotFound { index } => Error::IndexNotFoundForWrite { index },
         other => other,
@@ -338,10 +360,12 @@ fn route_item<'s>(
         return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
     }
     forward::refuse_blocked(state, index)?;
+
     if write.id.as_deref() == Some("") {
         return Err(Error::illegal_argument("if _id is specified it must not be empty"));
     }
     check_append_only(index, &write)?;
+
     let mut write = write;
     if let Some(alias) = index.aliases.get(&write.index) {
         write.routing = alias.routing_for(&write.index, write.routing)?;
@@ -349,6 +373,8 @@ fn route_item<'s>(
     if write.routing.is_none() && index.mapping.routing_required() {
         return Err(Error::RoutingMissing { index: index.name.clone(), id: write.id.unwrap_or_default() });
     }
+
+    // The id is generated before routing, because without a routing value the id decides the shard.
     let generated = write.id.is_none();
     let id = write.id.unwrap_or_else(ids::next_document_id);
     let shard = resolve::shard_of(index, &id, write.routing.as_deref());

@@ -86,6 +86,7 @@ impl ChainPlanner {
         let chains: VecDeque<Chain> =
             chains.into_iter().zip(documents).map(|(items, document)| Chain { items: items.into(), document, predecessor: None }).collect();
         let batch = Arc::new(Mutex::new(ChainBatch { links: Vec::with_capacity(chains.len()), chains }));
+
         let mut next_lane = self.advance(&mut batch.lock(), None);
         while let Some(lane) = next_lane {
             let planner = Arc::clone(&self);
@@ -108,6 +109,7 @@ impl ChainPlanner {
                 batch.chains.pop_front();
                 continue;
             };
+
             let predecessor = chain.predecessor;
             let document_bytes = chain.found().map_or(0, |found| found.source.len());
             bytes += document_bytes + if let DocumentAction::Update(update) = &pending.item.action { update.body.len() } else { 0 };
@@ -118,25 +120,30 @@ impl ChainPlanner {
                 chain.defer_rest(&mut batch.links);
                 continue;
             }
+
             let plan =
                 || self.plan_item(pending, chain, lane).map(|planned| planned.map(|planned| self.with_stored_vectors(planned, chain)));
             let Some(mut planned) = budget::guarded(plan).transpose() else {
                 return Some(Lane::Requests);
             };
+
             // An `if_seq_no` cannot be checked before the predecessor has its sequence number.
             if predecessor.is_some() && matches!(planned, Err(Error::VersionConflict { .. })) {
                 chain.defer_rest(&mut batch.links);
                 continue;
             }
+
             let Some(pending) = chain.items.pop_front() else { continue };
             let will_conflict = chain.found().is_some() && matches!(pending.item.action, DocumentAction::Create { .. });
             if let Ok(Planned::Write { kind, condition, routing, .. }) = &mut planned {
                 if predecessor.is_some() && matches!(pending.item.action, DocumentAction::Update(_)) {
+                    // The predecessor has no sequence number yet. The sequencer checks its expected version instead.
                     *condition = Condition::None;
                 }
                 chain.expect_write(pending.position, kind, *condition, routing.clone());
             }
             batch.links.push(Link { pending, predecessor, planned: Some(planned) });
+
             if will_conflict {
                 chain.defer_rest(&mut batch.links);
             }
@@ -175,6 +182,7 @@ impl ChainPlanner {
                 shown: None,
             }));
         };
+
         let found = chain.document.clone()?;
         let mut update = update_body::parse(&body.body, item.condition != Condition::None)?;
         if update.script.is_some() && (found.is_some() || update.scripted_upsert) && lane != Some(Lane::Requests) {

@@ -16,8 +16,8 @@ use tandem_state::{ClusterState, IndexMetadata};
 const RECONNECT_WAIT: Duration = Duration::from_secs(5);
 /// The same for a follower that has yet to create a new or restored index.
 const CREATION_WAIT: Duration = Duration::from_secs(30);
-/// How often a waiting request polls for changes that do not wake it: timeouts, the lead, and the role of the copy.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+/// How often a waiting request polls for changes that do not wake it: timeouts, the leader lease, and the role of the copy.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A wait ends this long before the deadline, so that its error reaches the coordinating node in time.
 const RESPONSE_TIME: Duration = Duration::from_millis(100);
 
@@ -43,14 +43,14 @@ pub(crate) struct FollowerWait<'a> {
 }
 
 /// The current state, as a waiting request sees it.
-struct View<'a> {
+struct WaitView<'a> {
     state: &'a ClusterState,
     index: &'a IndexMetadata,
     links: &'a [Link],
 }
 
 /// Whether a wait is over.
-enum Step {
+enum WaitStep {
     Done,
     /// It waits for the follower with this name.
     Waits(String),
@@ -63,7 +63,8 @@ impl<'a> FollowerWait<'a> {
 
     /// Returns `None` if the write involves no followers.
     pub(super) fn of_write(services: &'a Services, context: &'a Context, shard: &Arc<IndexShard>) -> Option<Self> {
-        let (state, uuid) = (services.cluster.state(), &shard.shard_id().index_uuid);
+        let state = services.cluster.state();
+        let uuid = &shard.shard_id().index_uuid;
         let applies = !context.followers.writes.is_empty()
             || state.synchronous.has_parts(uuid)
             || state.awaits_first_write(uuid)
@@ -78,19 +79,22 @@ impl<'a> FollowerWait<'a> {
     #[tandem_common::boxed]
     pub(super) async fn admit(&self) -> Result<()> {
         let unwritten = |reason: String| Error::NothingWritten { reason };
-        let look = |view: &View<'_>| -> Result<Step> {
+        let poll = |view: &WaitView<'_>| -> Result<WaitStep> {
             self.services.cluster.check_still_holds_lead(&view.index.name)?;
-            let may_go_alone = |key: &str| view.state.alone_after(view.index, key).is_some();
-            let needed = self.awaited_followers(view).filter(|awaited| !matches!(awaited, Awaited::Part(key, _) if may_go_alone(key)));
+
+            // A write is not refused for a follower that allows a fallback to asynchronous replication.
+            let may_fall_back = |key: &str| view.state.alone_after(view.index, key).is_some();
+            let needed = self.awaited_followers(view).filter(|awaited| !matches!(awaited, Awaited::Part(key, _) if may_fall_back(key)));
             for awaited in needed {
                 if self.is_missing(awaited, view).map_err(unwritten)? {
-                    return Ok(Step::Waits(awaited.name().to_owned()));
+                    return Ok(WaitStep::Waits(awaited.name().to_owned()));
                 }
             }
-            Ok(Step::Done)
+            Ok(WaitStep::Done)
         };
-        self.until(&look).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))?;
-        // This makes the cluster manager tell the voters that the follower is no heir. The acknowledgement waits for that.
+        self.until(&poll).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))?;
+
+        // This makes the cluster manager tell the voters that the follower is not an in-sync standby. The acknowledgement waits for that.
         let index = &self.shard.shard_id().index_uuid;
         if self.services.cluster.state().awaits_first_write(index) {
             self.known_to_follower().await?;
@@ -107,14 +111,14 @@ impl<'a> FollowerWait<'a> {
     /// `unavailable_shards_exception` if it does not confirm the group's metadata, or does not follow the index.
     async fn known_to_follower(&self) -> Result<()> {
         let version = self.services.cluster.state().version;
-        let look = |view: &View<'_>| -> Result<Step> {
-            let Some(group) = view.state.first_write_blocker(view.index, version) else { return Ok(Step::Done) };
+        let poll = |view: &WaitView<'_>| -> Result<WaitStep> {
+            let Some(group) = view.state.first_write_blocker(view.index, version) else { return Ok(WaitStep::Done) };
             if clock::now().saturating_duration_since(self.began) >= CREATION_WAIT {
                 return Err(Error::NothingWritten { reason: self.disconnected(&group.peer.name) });
             }
-            Ok(Step::Waits(group.peer.name.clone()))
+            Ok(WaitStep::Waits(group.peer.name.clone()))
         };
-        self.until(&look).await?.map_or(Ok(()), |name| Err(Error::NothingWritten { reason: self.disconnected(&name) }))
+        self.until(&poll).await?.map_or(Ok(()), |name| Err(Error::NothingWritten { reason: self.disconnected(&name) }))
     }
 
     /// Waits until every required follower has confirmed `seq_no`. Warns the client about synchronous followers that were not waited for.
@@ -125,7 +129,8 @@ impl<'a> FollowerWait<'a> {
     pub(super) async fn confirmed(&self, seq_no: SeqNo) -> Result<()> {
         let _waiting = self.followers.waiting();
         self.commit(seq_no);
-        let look = |view: &View<'_>| -> Result<Step> {
+
+        let poll = |view: &WaitView<'_>| -> Result<WaitStep> {
             self.services.cluster.check_may_finish_write(&view.index.name)?;
             let mut late = None;
             for awaited in self.awaited_followers(view) {
@@ -137,14 +142,17 @@ impl<'a> FollowerWait<'a> {
                     late = Some(awaited);
                 }
             }
+
             if let Some(late) = late {
-                return Ok(Step::Waits(late.name().to_owned()));
+                return Ok(WaitStep::Waits(late.name().to_owned()));
             }
             self.warn(view);
-            Ok(Step::Done)
+            Ok(WaitStep::Done)
         };
-        let Some(name) = self.until(&look).await? else { return Ok(()) };
-        let (shard, timeout) = (self.shard.shard_id(), units::format_time(self.context.timeout));
+
+        let Some(name) = self.until(&poll).await? else { return Ok(()) };
+        let shard = self.shard.shard_id();
+        let timeout = units::format_time(self.context.timeout);
         let reason = format!("{shard} follower cluster [{name}] did not confirm the write within [{timeout}]; it may or may not last");
         // Not `Error::Timeout`, after which the coordinating node tries again.
         Err(Error::named("timeout_exception", 504, reason))
@@ -158,7 +166,8 @@ impl<'a> FollowerWait<'a> {
     pub(crate) async fn replicated(&self, seq_no: SeqNo) -> Result<()> {
         const UNSAFE: &str = "; what the read found is not known to be replicated";
         self.commit(seq_no);
-        let look = |view: &View<'_>| -> Result<Step> {
+
+        let poll = |view: &WaitView<'_>| -> Result<WaitStep> {
             let wanted = view.state.synchronous_followers(view.index);
             let new = wanted.keys().filter(|key| view.state.synchronous.part(&view.index.uuid, key).is_none());
             let mut needed: Vec<Awaited<'_>> = new.map(|key| Awaited::Cluster(key)).collect();
@@ -166,11 +175,13 @@ impl<'a> FollowerWait<'a> {
             if needed.is_empty() {
                 needed.push(Awaited::Any);
             }
-            let Some(late) = needed.into_iter().find(|awaited| awaited.confirmed(view.links) < seq_no) else { return Ok(Step::Done) };
+
+            let Some(late) = needed.into_iter().find(|awaited| awaited.confirmed(view.links) < seq_no) else { return Ok(WaitStep::Done) };
             self.is_missing(late, view).map_err(|reason| Error::UnavailableShards { reason: format!("{reason}{UNSAFE}") })?;
-            Ok(Step::Waits(late.name().to_owned()))
+            Ok(WaitStep::Waits(late.name().to_owned()))
         };
-        let Some(name) = self.until(&look).await? else { return Ok(()) };
+
+        let Some(name) = self.until(&poll).await? else { return Ok(()) };
         let shard = self.shard.shard_id();
         Err(Error::UnavailableShards { reason: format!("{shard} follower cluster [{name}] did not confirm in time{UNSAFE}") })
     }
@@ -183,7 +194,7 @@ impl<'a> FollowerWait<'a> {
     }
 
     /// Returns the followers that a write waits for.
-    fn awaited_followers<'v>(&'v self, view: &View<'v>) -> std::vec::IntoIter<Awaited<'v>> {
+    fn awaited_followers<'v>(&'v self, view: &WaitView<'v>) -> std::vec::IntoIter<Awaited<'v>> {
         let parts = view.state.synchronous.parts_of(&view.index.uuid).filter(|(_, part)| part.state.holds_writes());
         let mut all: Vec<Awaited<'v>> = parts.map(|(key, part)| Awaited::Part(key, part)).collect();
         all.extend(self.context.followers.writes.iter().map(|cluster| Awaited::Cluster(cluster)));
@@ -191,8 +202,9 @@ impl<'a> FollowerWait<'a> {
     }
 
     /// Adds a warning for each synchronous follower that the write has not waited for.
-    fn warn(&self, view: &View<'_>) {
-        let (mut alone, asked) = (view.state.synchronous_followers(view.index), &self.context.followers.writes);
+    fn warn(&self, view: &WaitView<'_>) {
+        let mut alone = view.state.synchronous_followers(view.index);
+        let asked = &self.context.followers.writes;
         for (key, part) in view.state.synchronous.parts_of(&view.index.uuid) {
             if part.state.holds_writes() {
                 alone.remove(key);
@@ -200,6 +212,7 @@ impl<'a> FollowerWait<'a> {
                 follower.clone_from(&part.follower);
             }
         }
+
         let alone = alone.iter().filter(|(key, follower)| !asked.iter().any(|cluster| cluster == *key || follower.is_in(cluster)));
         let names = alone.map(|(key, follower)| if follower.cluster_name.is_empty() { key } else { &follower.cluster_name });
         self.context.warnings.extend(names.map(|name| format!("[{}] acknowledged without [{name}]", view.index.name)));
@@ -209,7 +222,7 @@ impl<'a> FollowerWait<'a> {
     ///
     /// # Errors
     /// It has been disconnected for too long.
-    fn is_missing(&self, awaited: Awaited<'_>, view: &View<'_>) -> Result<bool, String> {
+    fn is_missing(&self, awaited: Awaited<'_>, view: &WaitView<'_>) -> Result<bool, String> {
         let is_new = matches!(awaited, Awaited::Part(_, part) if part.state.holds_writes() && part.follower.index_uuid.is_empty());
         let limit = if is_new || view.state.awaits_first_write(&view.index.uuid) { CREATION_WAIT } else { RECONNECT_WAIT };
         match self.followers.missed_for(awaited, view.links, self.began) {
@@ -222,10 +235,11 @@ impl<'a> FollowerWait<'a> {
         format!("{} follower cluster [{name}] is not following", self.shard.shard_id())
     }
 
-    /// Calls `look` after every change until it reports completion. At the deadline, returns the name of the follower that is still
+    /// Calls `poll` after every change until it reports completion. At the deadline, returns the name of the follower that is still
     /// awaited.
-    async fn until(&self, look: &(dyn Fn(&View<'_>) -> Result<Step> + Sync)) -> Result<Option<String>> {
-        let (mut states, mut links) = (self.services.cluster.watch(), self.followers.watch());
+    async fn until(&self, poll: &(dyn Fn(&WaitView<'_>) -> Result<WaitStep> + Sync)) -> Result<Option<String>> {
+        let mut states = self.services.cluster.watch();
+        let mut links = self.followers.watch();
         let id = self.shard.shard_id();
         loop {
             let state = states.borrow_and_update().clone();
@@ -234,11 +248,14 @@ impl<'a> FollowerWait<'a> {
             if !state.is_leader_index(index) {
                 return Err(Error::UnavailableShards { reason: format!("{id} has become a follower") });
             }
-            let step = look(&View { state: &state, index, links: &links.borrow_and_update() })?;
-            let Step::Waits(name) = step else { return Ok(None) };
+
+            let step = poll(&WaitView { state: &state, index, links: &links.borrow_and_update() })?;
+            let WaitStep::Waits(name) = step else { return Ok(None) };
+
             if !Arc::ptr_eq(&self.services.indices.active_primary(&(id.index_uuid.clone(), id.shard))?.0, &self.shard) {
                 return Err(Error::ShardNotReady { reason: format!("{id} primary shard has moved") });
             }
+
             let left = self.context.remaining().saturating_sub(RESPONSE_TIME);
             if left.is_zero() {
                 return Ok(Some(name));
@@ -247,7 +264,7 @@ impl<'a> FollowerWait<'a> {
                 biased;
                 Ok(()) = links.changed() => {}
                 Ok(()) = states.changed() => {}
-                () = clock::sleep(left.min(LOOK_INTERVAL)) => {}
+                () = clock::sleep(left.min(POLL_INTERVAL)) => {}
             }
         }
     }

@@ -39,6 +39,7 @@ impl RunParser<'_> {
         let limits = self.services.background_limits();
         let mut run = ParseProgress { pending: operations.into_iter(), predecessors, parsed: Vec::with_capacity(count) };
         let mut refused_updates = Vec::new();
+
         loop {
             let unmapped = if run.is_small() {
                 run.parse_mapped(self.shard, limits)
@@ -52,10 +53,12 @@ impl RunParser<'_> {
                     Err(error) => return (0..count).map(|_| Err(error.clone())).collect(),
                 }
             };
+
             let Some((operation_id, operation)) = unmapped else { break };
             let outcome = Box::pin(self.map_fields(operation, &mut refused_updates)).await;
             run.record(operation_id, outcome);
         }
+
         check_percolator_fields(&self.services.cluster, self.shard, self.index, run.parsed).await
     }
 
@@ -128,7 +131,10 @@ async fn check_percolator_fields(
     if shard.mapping().leaves().iter().all(|leaf| leaf.field_type != FieldType::Percolator) {
         return parsed;
     }
-    let (count, shard, settings) = (parsed.len(), Arc::clone(shard), index.settings.clone());
+
+    let count = parsed.len();
+    let shard = Arc::clone(shard);
+    let settings = index.settings.clone();
     let scripts = Arc::clone(&cluster.state().scripts);
     let check = move || {
         let queries = StoredQueryCheck::new(&shard.searcher(), shard.mapping(), &settings, &scripts)?;
@@ -139,6 +145,7 @@ async fn check_percolator_fields(
         }
         Ok(parsed)
     };
+
     let checked = blocking::run_stoppable(blocking::Lane::Short, check).await;
     checked.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
 }

@@ -52,7 +52,8 @@ impl<'a> Permissions<'a> {
         if self.is_unchecked() || !matches!(action, DocumentAction::Update(_)) {
             return Ok(());
         }
-        let (services, context) = (self.services, self.context);
+        let services = self.services;
+        let context = self.context;
         remembered(&mut self.may_update, &index.name, || match access::restrictions(&services.access, context, index)? {
             Some(_) => Err(Error::named("security_exception", 500, "Update is not supported when FLS or DLS or Fieldmasking is activated")),
             None => {
@@ -65,7 +66,8 @@ impl<'a> Permissions<'a> {
 
     /// Whether the documents that are written to `name` may add fields to its mapping.
     pub(super) fn may_add_fields(&mut self, name: &str) -> bool {
-        let (services, context) = (self.services, self.context);
+        let services = self.services;
+        let context = self.context;
         self.is_unchecked()
             || remembered(&mut self.may_add_fields, name, || access::allows_index(&services.access, context, &[PUT_MAPPING], name))
     }
@@ -76,7 +78,8 @@ impl<'a> Permissions<'a> {
     }
 
     fn require(&mut self, action: &'static str, name: &str) -> Result<()> {
-        let (services, context) = (self.services, self.context);
+        let services = self.services;
+        let context = self.context;
         remembered(self.required.entry(action).or_default(), name, || access::require_index(&services.access, context, &[action], name))
     }
 

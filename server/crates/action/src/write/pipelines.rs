@@ -102,17 +102,20 @@ pub(super) async fn run(
     origin: Origin,
     failures: &FailureLimit,
 ) -> Option<Ingested> {
-    let (state, began) = (services.cluster.state(), clock::now());
+    let state = services.cluster.state();
+    let began = clock::now();
     let chunks = chunks(&state, batch, origin);
     if chunks.is_empty() {
         return None;
     }
+
     let deadline = context.deadline.max(began + DEFAULT_TIMEOUT);
     let mut memory = services.enter(Action::BULK);
     let mut work = Vec::with_capacity(chunks.len());
     for chunk in chunks {
         work.push(run_chunk(Arc::clone(&services.ingest), Arc::clone(&state), chunk, memory.split(), failures.clone(), deadline));
     }
+
     let mut finished = futures::stream::iter(work).buffer_unordered(CHUNKS_RUNNING_MAX);
     while let Some((positions, outcome)) = finished.next().await {
         match outcome {
@@ -123,16 +126,19 @@ pub(super) async fn run(
             Err(error) => batch.settled.extend(positions.into_iter().map(|position| (position, Err(error.clone())))),
         }
     }
+
     Some(Ingested { took: clock::now().saturating_duration_since(began), _memory: memory })
 }
 
 fn chunks(state: &ClusterState, batch: &Batch, origin: Origin) -> Vec<Vec<Job>> {
-    let (mut plans, mut chunks) = (Plans::default(), Vec::<Vec<Job>>::new());
+    let mut plans = Plans::default();
+    let mut chunks = Vec::<Vec<Job>>::new();
     for (position, write) in batch.writes.iter().enumerate() {
         let is_update = matches!(write.action, DocumentAction::Update(_));
         if matches!(write.action, DocumentAction::Delete) || (is_update && origin == Origin::Single) {
             continue;
         }
+
         let mut plan = plans.of(state, &write.index);
         if let Some(requested) = &write.pipeline
             && (!is_update || upsert_key(write) == Some("upsert"))
@@ -142,6 +148,7 @@ fn chunks(state: &ClusterState, batch: &Batch, origin: Origin) -> Vec<Vec<Job>> 
         if plan.is_empty() || batch.settled.contains_key(&position) || (is_update && upsert_key(write).is_none()) {
             continue;
         }
+
         let job = Job { position, write: write.clone(), plan };
         match chunks.last_mut().filter(|chunk| chunk.len() < CHUNK_DOCUMENTS) {
             Some(chunk) => chunk.push(job),
@@ -234,14 +241,17 @@ impl Worker<'_> {
             version_type: Some(write.versioning.version_type.parameter().to_owned()),
             ..Metadata::default()
         };
+
         let changed = match write.action.clone() {
             DocumentAction::Index { source } | DocumentAction::Create { source } => self.document(write, &job.plan, &metadata, &source)?,
             DocumentAction::Update(body) => self.upsert(upsert_key(write).unwrap_or_default(), &job.plan, &metadata, &body.body)?,
             DocumentAction::Delete => return Ok(Verdict::Keep),
         };
+
         let added_metadata = write.metadata_bytes().saturating_sub(metadata_bytes);
         memory.grow((changed.as_ref().map_or(0, Bytes::len) + added_metadata) as u64)?;
         let Some(changed) = changed else { return Ok(Verdict::Drop) };
+
         match &mut write.action {
             DocumentAction::Index { source } | DocumentAction::Create { source } => *source = changed,
             DocumentAction::Update(body) => body.body = changed,
@@ -254,6 +264,7 @@ impl Worker<'_> {
     fn document(&mut self, write: &mut DocumentWrite, plan: &Plan, metadata: &Metadata, source: &[u8]) -> Result<Option<Bytes>> {
         let original = Document::parse_source(source)?;
         let mut document = Document::new(&original, metadata, self.state)?;
+
         let mut last = plan.last.clone();
         if let Some(first) = &plan.first {
             if self.execution.run(first, &mut document)? == Verdict::Drop {
@@ -261,11 +272,13 @@ impl Worker<'_> {
             }
             let index = document.index()?;
             if index != write.index {
+                // The pipeline has redirected the document, so the final pipeline is that of the new index.
                 write.index = self.state.confine_write(&write.index, date_math_names(index, clock::wall_millis)?)?;
                 document.set("_index", write.index.as_str().into())?;
                 last = self.plans.of(self.state, &write.index).last;
             }
         }
+
         if let Some(last) = last {
             if self.execution.run(&last, &mut document)? == Verdict::Drop {
                 return Ok(None);
@@ -274,6 +287,7 @@ impl Worker<'_> {
                 return Err(Error::IllegalState { reason: format!("FINAL pipeline [{last}] can't change the target index") });
             }
         }
+
         let changed = document.take_metadata()?;
         let version_type = VersionType::parse(changed.version_type.as_deref())?;
         let versioning = Versioning {
@@ -282,7 +296,10 @@ impl Worker<'_> {
             version: changed.version.filter(|_| version_type != VersionType::Internal),
             version_type,
         };
-        (write.id, write.routing, write.versioning) = (changed.id, changed.routing, versioning.checked()?);
+        write.versioning = versioning.checked()?;
+        write.id = changed.id;
+        write.routing = changed.routing;
+
         document.source_for(self.state, &write.index, &original).map(Some)
     }
 
@@ -321,12 +338,15 @@ pub(super) async fn of_update(
     routing: Option<String>,
     source: Bytes,
 ) -> Result<Option<Bytes>> {
-    let (service, state) = (Arc::clone(&services.ingest), services.cluster.state());
+    let service = Arc::clone(&services.ingest);
+    let state = services.cluster.state();
     let plan = Plan::of_settings(&state, &index.settings);
     if plan.is_empty() {
         return Ok(Some(source));
     }
-    let (version, version_type) = (Some(ANY_VERSION), Some(VersionType::Internal.parameter().to_owned()));
+
+    let version = Some(ANY_VERSION);
+    let version_type = Some(VersionType::Internal.parameter().to_owned());
     let metadata = Metadata { index: index.name.clone(), id: Some(id.to_owned()), routing, version, version_type, ..Metadata::default() };
     let work = move || {
         let mut worker = Worker { execution: Execution::new(&service, &state), state: &state, plans: Plans::default() };

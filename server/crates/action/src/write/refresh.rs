@@ -23,6 +23,7 @@ pub(super) async fn everywhere(
         RefreshPolicy::Immediate => false,
         RefreshPolicy::WaitFor => true,
     };
+
     let state = cluster.state();
     let copies = state.copies(&index.uuid, number);
     // Include in-sync copies that are still initializing: they are about to start, with no further check that this write is visible.
@@ -30,6 +31,7 @@ pub(super) async fn everywhere(
     let counts = |copy: &ShardRouting| copy.allocation_id.as_ref().is_some_and(|id| in_sync.contains(id));
     let replicas = copies.iter().filter(|copy| !copy.primary && (copy.is_started() || counts(copy)));
     let placed = replicas.filter_map(|copy| Some((copy, state.nodes.get(copy.node.as_ref()?)?.transport_address.clone())));
+
     let elsewhere = placed.map(async |(copy, address)| {
         let request = wire::RefreshRequest { index_uuid: index.uuid.to_string(), shard: number, at_least: at_least.0, wait };
         let calls = cluster.peers().shards(&address);
@@ -40,6 +42,7 @@ pub(super) async fn everywhere(
         let serves = copies.iter().any(|other| other.is_started() && other.allocation_id == copy.allocation_id);
         outcome.map(|_| ()).or_else(|error| if serves { Err(error) } else { Ok(()) })
     });
+
     let here = one(shard, context, at_least, wait);
     let (here, elsewhere) = tokio::join!(here, tandem_common::join_all(elsewhere));
     here?;
@@ -72,11 +75,14 @@ pub async fn on_follower(
     at_least: SeqNo,
     policy: RefreshPolicy,
 ) -> Result<()> {
-    let (state, wait) = (services.cluster.state(), policy == RefreshPolicy::WaitFor);
+    let state = services.cluster.state();
+    let wait = policy == RefreshPolicy::WaitFor;
+
     let mut asked = Vec::new();
     for copy in state.copies(&index.uuid, number).iter().filter(|copy| copy.is_started()) {
         let Some(node) = copy.node.as_ref().and_then(|node| state.nodes.get(node)) else { continue };
-        let (is_local, address) = (node.id == services.cluster.local_node().id, node.transport_address.clone());
+        let is_local = node.id == services.cluster.local_node().id;
+        let address = node.transport_address.clone();
         let key = (index.uuid.clone(), number);
         asked.push(async move {
             if is_local {
@@ -88,6 +94,7 @@ pub async fn on_follower(
             services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await.map(drop)
         });
     }
+
     if asked.is_empty() {
         return Err(Error::NoShardAvailable { reason: format!("[{}][{number}] has no started copy", index.name) });
     }

@@ -49,8 +49,10 @@ pub async fn execute(services: &Services, context: &Context, request: ReplayRequ
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     resolve::refuse_blocked(&index.name, state.write_blocks(&index))?;
+
     let mut memory = services.enter(Action::BULK);
     memory.grow(writes.iter().map(|write| write.source.as_ref().map_or(0, Bytes::len) as u64).sum())?;
+
     let mut permissions = Permissions::new(services, context);
     let mut bulk = ShardBulk {
         first_operation_id: ids::operation_id(),
@@ -64,6 +66,7 @@ pub async fn execute(services: &Services, context: &Context, request: ReplayRequ
             Err(error) => outcomes[position] = Err(error),
         }
     }
+
     if !bulk.items.is_empty() {
         for (position, outcome) in route::execute(services, context, bulk, None).await {
             if let Some(slot) = outcomes.get_mut(position) {
@@ -82,6 +85,7 @@ fn item_of(index: &IndexMetadata, write: ConditionalWrite) -> Result<ShardItem> 
     if replaces.is_some() && APPEND_ONLY.get(&index.settings) {
         return Err(Error::illegal_argument(format!("[{}] is append-only, so its document [{id}] cannot be changed", index.name)));
     }
+
     let action = match (source, replaces) {
         _ if id.is_empty() => return Err(Error::illegal_argument("the id of a document must not be empty")),
         (Some(source), Some(_)) => DocumentAction::Index { source },

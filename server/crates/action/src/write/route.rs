@@ -45,6 +45,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
     if services.cluster.state().nodes.len() <= 1 {
         return shard_bulk::execute(services, context, bulk, wait_for).await;
     }
+
     let mut waiting: BTreeMap<usize, ShardItem> = std::mem::take(&mut bulk.items).into_iter().collect();
     let mut done = Vec::with_capacity(waiting.len());
     let mut is_retry = false;
@@ -55,20 +56,15 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             done.extend(waiting.into_keys().map(|position| (position, Err(gone.clone()))));
             return done;
         }
+
         let items = waiting.iter().map(|(position, item)| (*position, item.clone())).collect();
         let attempt = ShardBulk { items, ..bulk.clone() };
         let attempted = async {
             match primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard) {
                 Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
                 Primary::At(address) => {
-                    match unless_primary_moves(
-                        &services.cluster,
-                        &bulk,
-                        &address,
-                        send(&services.cluster, context, &attempt, &address, wait_for),
-                    )
-                    .await
-                    {
+                    let sending = send(&services.cluster, context, &attempt, &address, wait_for);
+                    match unless_primary_moves(&services.cluster, &bulk, &address, sending).await {
                         Ok(outcomes) => outcomes,
                         Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
                     }
@@ -84,19 +80,25 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             Ok(outcomes) => outcomes,
             Err(error) => waiting.keys().map(|position| (*position, Err(error.clone()))).collect(),
         };
+
         let left = context.remaining();
         for (position, outcome) in outcomes {
             if outcome.as_ref().is_err_and(|error| should_retry(error) && !left.is_zero()) {
                 continue;
             }
+
             waiting.remove(&position);
             let outcome = if is_retry { outcome.map_err(followers::after_retry) } else { outcome };
             done.push((position, outcome.map_err(|error| final_error(&services.cluster, &bulk, context, error))));
         }
+
         if waiting.is_empty() {
             return done;
         }
+
+        // Once an attempt has gone to a primary, a later error must not claim that nothing was written.
         is_retry |= !matches!(primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard), Primary::Nowhere);
+
         let newer = services.cluster.watch();
         let pause = (PAUSE + Duration::from_millis(rng::below(10))).min(left);
         clock::timeout(pause, newer_than(newer, state.version)).await;

@@ -65,6 +65,7 @@ impl RunQueue {
         if !self.has_updates {
             return Some(Run { plain: std::mem::take(&mut self.items).into(), chains: Vec::new() });
         }
+
         let mut by_document: Vec<Vec<PendingItem>> = Vec::new();
         let documents = self.documents_of_next_run();
         for (pending, document) in self.items.drain(..documents.len()).zip(documents) {
@@ -73,6 +74,7 @@ impl RunQueue {
                 None => by_document.push(vec![pending]),
             }
         }
+
         let mut run = Run::default();
         for items in by_document {
             if items.iter().any(PendingItem::is_update) {

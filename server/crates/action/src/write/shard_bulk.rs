@@ -81,43 +81,54 @@ impl ShardBulk {
 pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let positions: Vec<usize> = bulk.items.iter().map(|(position, _)| *position).collect();
     let refuse = |error: Error| positions.iter().map(|position| (*position, Err(error.clone()))).collect();
+
     if bulk.index.is_staged() && !bulk.items.iter().all(|(_, item)| matches!(item.condition, Condition::Copied(_))) {
-        // The sender has seen the switch first. A synchronous follower must not confirm this write without it.
+        // The sender has seen the switch of an online reindex before this node. A synchronous follower must not confirm this write without
+        // the switch.
         let switched = |state: &ClusterState| state.index_by_uuid(&bulk.index.uuid).filter(|index| !index.is_staged()).cloned();
         let Some(index) = services.cluster.wait_for(context, switched).await else {
             return refuse(Error::ShardNotReady { reason: "this node has not seen the switch of the index yet".to_owned() });
         };
         bulk.index = index;
     }
+
     if let Err(error) = wait_until_restored(&services.cluster, context, &bulk).await {
         return refuse(error);
     }
+
+    // A deposed node or cluster must not sequence anything.
     if let Err(error) = services.cluster.wait_for_lease(context).await {
         return refuse(error);
     }
     if let Err(error) = services.cluster.wait_for_lead(context, &bulk.index.name).await {
         return refuse(error);
     }
-    if let Err(error) = enough_copies(&services.cluster, context, &bulk, wait_for).await {
+
+    if let Err(error) = wait_for_active_copies(&services.cluster, context, &bulk, wait_for).await {
         return refuse(error);
     }
     let shard = match services.indices.primary_for_writes(context, &bulk.index, bulk.shard).await {
         Ok(shard) => shard,
         Err(error) => return refuse(error),
     };
+
+    // Refuse now if a required follower is disconnected, while the client can still be told that nothing was written.
     let followers = FollowerWait::of_write(services, context, &shard);
     if let Some(followers) = &followers
         && let Err(error) = followers.admit().await
     {
         return refuse(error);
     }
+
+    // A write block may have been added since the request was routed. The permit is held until the outcomes are known.
     let _permit = match block::admit_write(&services.cluster, context, &shard).await {
         Ok(permit) => permit,
         Err(error) => return refuse(error),
     };
-    if let Err(error) = enough_in_sync(&shard, &bulk.index, bulk.shard) {
+    if let Err(error) = require_in_sync_copies(&shard, &bulk.index, bulk.shard) {
         return refuse(error);
     }
+
     let copies = 1 + bulk.index.number_of_replicas();
     let mut writer = Writer {
         services,
@@ -137,6 +148,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         shown_bytes: 0,
         done: Vec::with_capacity(bulk.items.len()),
     };
+
     let mut queue = RunQueue::new(bulk.items);
     if bulk.pipes_updates {
         queue.forbid_repeats();
@@ -145,6 +157,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         let settled_before = writer.done.len();
         let unsettled = writer.run(run).await;
         queue.end_run(unsettled);
+
         // Later runs must not overtake an item that the coordinating node will send again.
         let transient =
             writer.done[settled_before..].iter().filter_map(|(_, outcome)| outcome.as_ref().err()).find(|error| should_retry(error));
@@ -152,6 +165,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             writer.done.extend(queue.abandon().into_iter().map(|position| (position, Err(error.clone()))));
         }
     }
+
     let mut outcomes = writer.finish(bulk.refresh, followers).await;
     let failures = FailureLimit::share(services, bulk.shard_bulks);
     outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().err()).for_each(|error| failures.admit_error(error));
@@ -172,7 +186,7 @@ async fn wait_until_restored(cluster: &ClusterService, context: &Context, bulk: 
 
 /// Fails if there are fewer in-sync copies than `index.write.min_in_sync_copies`. Checked before sequencing and again before acknowledging,
 /// because a copy may be lost in between.
-fn enough_in_sync(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Result<()> {
+fn require_in_sync_copies(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Result<()> {
     let wanted = MIN_IN_SYNC_COPIES.get(&index.settings);
     let in_sync = 1 + shard.copies_in_sync().len();
     if in_sync >= wanted {
@@ -184,7 +198,7 @@ fn enough_in_sync(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Res
     })
 }
 
-async fn enough_copies(cluster: &ClusterService, context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<()> {
+async fn wait_for_active_copies(cluster: &ClusterService, context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<()> {
     let configured = WAIT_FOR_ACTIVE_SHARDS.text(&bulk.index.settings);
     let wanted = match wait_for.unwrap_or(configured) {
         "all" => 1 + bulk.index.number_of_replicas(),
@@ -194,6 +208,7 @@ async fn enough_copies(cluster: &ClusterService, context: &Context, bulk: &Shard
     if wanted <= 1 {
         return Ok(());
     }
+
     let count = |state: &ClusterState| state.copies(&bulk.index.uuid, bulk.shard).iter().filter(|copy| copy.is_started()).count();
     let waiting = Context { deadline: context.deadline.min(clock::now() + context.timeout), ..context.clone() };
     // As in OpenSearch, a write that waits is refused by a block that is added meanwhile.
@@ -204,6 +219,7 @@ async fn enough_copies(cluster: &ClusterService, context: &Context, bulk: &Shard
         resolve::refuse_blocked(&bulk.index.name, state.write_blocks(state.index_by_uuid(&bulk.index.uuid)?)).err().map(Err)
     };
     cluster.wait_for(&waiting, ends).await.transpose()?;
+
     let active = count(&cluster.state());
     if active < wanted as usize {
         return Err(Error::UnavailableShards {
@@ -218,7 +234,7 @@ async fn enough_copies(cluster: &ClusterService, context: &Context, bulk: &Shard
     Ok(())
 }
 
-/// The state of one shard's part of a bulk.
+/// The state of a shard bulk while it is written.
 struct Writer<'a> {
     services: &'a Services,
     context: &'a Context,
@@ -285,7 +301,7 @@ impl RunProgress {
     }
 
     /// Ends the run after an item that was not written as planned, if later ones depend on it.
-    fn note_unexpected(&mut self, position: usize) {
+    fn end_after_unexpected(&mut self, position: usize) {
         if self.expected.contains_key(&position) {
             self.end_before(position + 1);
         }
@@ -298,18 +314,23 @@ impl Writer<'_> {
         let may_break = run.chains.iter().any(|chain| chain.len() > 1);
         let mut ready = Vec::with_capacity(run.plain.len() + run.chains.len());
         for PendingItem { position, item, conflicts } in run.plain {
+            // If a chain breaks, the items after it return to the queue, so a copy of each is kept.
             let pending = may_break.then(|| Box::new(PendingItem { position, item: item.clone(), conflicts }));
             match item.into_operation(self.operation_id(position)) {
                 Ok(operation) => ready.push(Ready { operation, in_flight: InFlight { position, pending, shown: None } }),
                 Err(error) => self.done.push((position, Err(error))),
             }
         }
+
         let mut progress = RunProgress::default();
         let unwritten =
             if run.chains.is_empty() { Vec::new() } else { Box::pin(self.plan_chains(run.chains, &mut ready, &mut progress)).await };
+
         // Sequenced in the order of the request.
         ready.sort_by_key(|ready| ready.in_flight.position);
         self.write(ready, &mut progress).await;
+
+        // Noops and errors are settled after the write, because they may depend on the result of an earlier item of their chain.
         for link in unwritten {
             self.settle_unwritten(link, &mut progress);
         }
@@ -331,6 +352,7 @@ impl Writer<'_> {
         };
         let links = planner.plan(&self.shard, chains, self.context.deadline).await;
         progress.expected = links.iter().filter_map(|link| link.predecessor).map(|write| (write.position, write.version)).collect();
+
         let settled_before = self.done.len();
         let mut unwritten = Vec::new();
         for Link { pending, predecessor, planned } in links {
@@ -339,10 +361,11 @@ impl Writer<'_> {
                 if planned.is_none() {
                     progress.end_before(pending.position);
                 }
-                progress.note_unexpected(pending.position);
+                progress.end_after_unexpected(pending.position);
                 unwritten.push(Link { pending, predecessor, planned });
                 continue;
             };
+
             let position = pending.position;
             let id = pending.item.id.clone();
             let is_piped = self.pipes_updates && matches!(pending.item.action, DocumentAction::Update(_));
@@ -356,9 +379,12 @@ impl Writer<'_> {
                     }
                 }
             }
+
             let operation = WriteOperation { id, routing, kind, condition, operation_id: self.operation_id(position) };
             ready.push(Ready { operation, in_flight: InFlight { position, pending: Some(Box::new(pending)), shown: shown.map(Box::new) } });
         }
+
+        // A noop or an error depends on the documents that were read, so a synchronous follower must confirm those too.
         if !unwritten.is_empty() || self.done.len() > settled_before {
             self.rests_on = self.rests_on.max(self.shard.max_seq_no());
         }
@@ -436,6 +462,7 @@ impl Writer<'_> {
 
     /// Writes the items and records their outcomes.
     async fn write(&mut self, ready: Vec<Ready>, progress: &mut RunProgress) {
+        // Items beyond the end of the run are not written. They stay in `items`, to return to the queue below.
         let mut items = Vec::with_capacity(ready.len());
         let mut operations = Vec::with_capacity(ready.len());
         for Ready { operation, in_flight } in ready {
@@ -444,6 +471,7 @@ impl Writer<'_> {
             }
             items.push(in_flight);
         }
+
         let slow = SlowWrites::begin(&self.index, self.number, &operations);
         let _running = self.shard.running_writes(&operations);
         put_mapping::apply_to_shard(&self.services.cluster.state(), &self.shard);
@@ -454,8 +482,11 @@ impl Writer<'_> {
             index: &self.index,
             fixed_mapping: self.fixed_mapping,
         };
+
         let predecessors: BTreeSet<u64> = progress.expected.keys().map(|position| self.operation_id(*position)).collect();
         let parsed = parser.parse_all(operations, predecessors).await;
+
+        // `ids` gets an entry for each item that the run includes, `sequenced` only for those that go to the shard.
         let mut sequenced = Vec::with_capacity(parsed.len());
         let mut ids: Vec<Result<String>> = Vec::with_capacity(parsed.len());
         let mut transient: Option<Error> = None;
@@ -467,17 +498,19 @@ impl Writer<'_> {
                     if let Some(error) = &transient
                         && self.repeated.contains(parsed.id())
                     {
-                        progress.note_unexpected(item.position);
+                        progress.end_after_unexpected(item.position);
                         ids.push(Err(error.clone()));
                         continue;
                     }
+
                     let later = self.repeated.after(parsed.id(), self.operation_id(item.position));
                     if let Err(error) = self.shard.refuse_overtaken(&parsed, later).await {
                         self.rests_on = self.rests_on.max(self.shard.max_seq_no());
-                        progress.note_unexpected(item.position);
+                        progress.end_after_unexpected(item.position);
                         ids.push(Err(error));
                         continue;
                     }
+
                     ids.push(Ok(parsed.id().to_owned()));
                     sequenced.push(parsed.expecting(progress.expected.get(&item.position).copied()));
                 }
@@ -485,11 +518,12 @@ impl Writer<'_> {
                     if should_retry(&error) {
                         transient = Some(error.clone());
                     }
-                    progress.note_unexpected(item.position);
+                    progress.end_after_unexpected(item.position);
                     ids.push(Err(error));
                 }
             }
         }
+
         let mut forgotten = SeqNo::NONE;
         planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
         let mut results = Vec::new();
@@ -504,6 +538,8 @@ impl Writer<'_> {
                 Err(error) => progress.failure = Some(error),
             }
         }
+
+        // The results are in the order of the items that were sequenced, and end early if a chain broke.
         let mut ids = ids.into_iter();
         let mut results = results.into_iter();
         for item in items {
@@ -543,7 +579,7 @@ impl Writer<'_> {
         if progress.expected.get(&item.position) == Some(&result.version) {
             progress.accepted.insert(item.position, result);
         } else {
-            progress.note_unexpected(item.position);
+            progress.end_after_unexpected(item.position);
         }
         let response = self.written(id, result, item.shown.map(|shown| *shown));
         self.done.push((item.position, response));
@@ -552,7 +588,7 @@ impl Writer<'_> {
     /// Records the error of a write, unless it gets another attempt.
     fn settle_refused(&mut self, mut item: InFlight, error: Error, progress: &mut RunProgress) {
         let position = item.position;
-        progress.note_unexpected(position);
+        progress.end_after_unexpected(position);
         if let Some(pending) = &mut item.pending
             && matches!(error, Error::VersionConflict { .. })
             && pending.may_retry()
@@ -561,6 +597,7 @@ impl Writer<'_> {
             self.requeue(item, progress);
             return;
         }
+
         let mut must_be_confirmed = reveals_documents(&error);
         planted!(ConflictNotConfirmed, must_be_confirmed = false);
         if must_be_confirmed {
@@ -577,6 +614,7 @@ impl Writer<'_> {
             Some((filter, source)) => Some(self.get_response(&id, &found, Some(filter.apply(&source)?))),
             None => None,
         };
+
         Ok(WriteResponse {
             index: self.index.name.clone(),
             id,
@@ -601,18 +639,21 @@ impl Writer<'_> {
         if self.services.indices.is_replaced(&(self.index.uuid.clone(), self.number), &self.shard, self.primary_term) {
             return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard was replaced", self.index.name, self.number) });
         }
-        enough_in_sync(&self.shard, &self.index, self.number)
+        require_in_sync_copies(&self.shard, &self.index, self.number)
     }
 
     /// Waits for the refresh and the followers, and only then decides whether the outcomes may be acknowledged.
     async fn finish(mut self, policy: RefreshPolicy, followers: Option<FollowerWait<'_>>) -> Vec<Outcome> {
         self.refresh(policy).await;
-        let is_vouched = |outcome: &Result<WriteResponse>| outcome.as_ref().err().is_none_or(reveals_documents);
-        if !self.done.iter().any(|(_, outcome)| is_vouched(outcome)) {
+
+        // A conflict or a missing document reveals stored state, so it needs the same confirmation as a success.
+        let needs_confirmation = |outcome: &Result<WriteResponse>| outcome.as_ref().err().is_none_or(reveals_documents);
+        if !self.done.iter().any(|(_, outcome)| needs_confirmation(outcome)) {
             return self.done;
         }
+
         if let Err(error) = self.await_acknowledgeable(followers).await {
-            self.done.iter_mut().filter(|(_, outcome)| is_vouched(outcome)).for_each(|(_, outcome)| *outcome = Err(error.clone()));
+            self.done.iter_mut().filter(|(_, outcome)| needs_confirmation(outcome)).for_each(|(_, outcome)| *outcome = Err(error.clone()));
         }
         self.done
     }
@@ -623,6 +664,8 @@ impl Writer<'_> {
         if let Some(followers) = &followers {
             followers.confirmed(self.rests_on).await?;
         }
+
+        // The checks come after the last wait, because this primary or this cluster may have been deposed during it.
         self.services.cluster.wait_for_in_sync(self.context, &self.index.name).await;
         if followers.is_some() {
             self.may_acknowledge()?;
@@ -634,10 +677,12 @@ impl Writer<'_> {
         if self.highest == SeqNo::NONE {
             return;
         }
+
         let written = self.done.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().ok());
         if let Some(last) = written.max_by_key(|response| response.seq_no) {
             last.history = Some(self.shard.history().lineage.history_at(last.seq_no).clone());
         }
+
         let place = (self.number, &self.shard);
         let refreshed = refresh::everywhere(&self.services.cluster, self.context, &self.index, place, self.highest, policy).await;
         match refreshed {

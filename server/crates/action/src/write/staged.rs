@@ -44,6 +44,7 @@ pub async fn write(
             ShardItem { id: document.id.clone(), generated: false, action, routing: document.routing.clone(), condition },
         ));
     }
+
     if bulk.items.is_empty() {
         return Vec::new();
     }
@@ -78,6 +79,7 @@ pub async fn run_pipeline(
     if !state.ingest_pipelines.contains_key(&pipeline) {
         return Err(Error::ResourceNotFound { reason: format!("pipeline [{pipeline}] does not exist") });
     }
+
     let work = move || {
         let mut execution = Execution::new(&service, &state);
         let mut done = Vec::with_capacity(documents.len());
@@ -99,11 +101,13 @@ fn transform(execution: &mut Execution<'_>, state: &ClusterState, name: &str, pi
         version: Some(copied.version),
         ..Metadata::default()
     };
+
     let original = Document::parse_source(source.as_bytes())?;
     let mut document = Document::new(&original, &metadata, state)?;
     if execution.run(pipeline, &mut document)? == Verdict::Drop {
         return Err(Error::illegal_argument(format!("pipeline [{pipeline}] drops the document; delete it instead")));
     }
+
     let index = document.index()?;
     let changed = document.take_metadata()?;
     if index != name || changed.id != metadata.id || changed.routing != metadata.routing {

@@ -77,6 +77,7 @@ impl Planner<'_> {
             Some(script) => self.scripts.update(&script, &self.index.name, &self.item.id, &found)?,
             None => merged(&found.source, update.doc, update.detect_noop)?,
         };
+
         let GetResult { version, seq_no, op_term: primary_term, routing, source, .. } = found;
         let (kind, source) = match decision {
             Decision::Write(source) => (WriteKind::Index { source: source.clone() }, source),
@@ -86,6 +87,7 @@ impl Planner<'_> {
                 return Ok(Planned::Noop { found: FoundDocument { version, seq_no, primary_term, routing, source: None }, shown });
             }
         };
+
         let shown = update.source_filter.map(|filter| (filter, source));
         Ok(Planned::Write {
             kind,
@@ -108,8 +110,7 @@ impl Planner<'_> {
             return Err(Error::VersionConflict { id: item.id.clone(), detail, index: index.name.clone(), uuid: index.uuid.clone(), shard });
         }
         if !index.mapping.source_enabled() {
-            let (id, index, uuid) = (item.id.clone(), index.name.clone(), index.uuid.clone());
-            return Err(Error::DocumentSourceMissing { id, index, uuid, shard });
+            return Err(Error::DocumentSourceMissing { id: item.id.clone(), index: index.name.clone(), uuid: index.uuid.clone(), shard });
         }
         Ok(())
     }

@@ -31,7 +31,8 @@ const PARSER: &str = "UpdateRequest";
 pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     let mut update = Update { detect_noop: true, ..Update::default() };
     let mut has_doc = false;
-    let (mut if_seq_no, mut if_primary_term) = (None, None);
+    let mut if_seq_no = None;
+    let mut if_primary_term = None;
     if !body.iter().all(u8::is_ascii_whitespace) {
         let root = json::parse_tree(body)?;
         let NodeValue::Object(fields) = root.value else {
@@ -40,7 +41,8 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
         for (key, node) in fields {
             let value = match (&*key, node.value) {
                 ("doc", NodeValue::Object(doc)) => {
-                    (update.doc, has_doc) = (doc, true);
+                    update.doc = doc;
+                    has_doc = true;
                     continue;
                 }
                 ("upsert", NodeValue::Object(upsert)) => {
@@ -49,6 +51,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
                 }
                 (_, option) => Node::from(option).to_value()?,
             };
+
             let (key_at, at) = locations_of(body, &key);
             let failed = |cause| failed_exactly_at(PARSER, &key, at, cause);
             let wrong_kind = || located(PARSER, at, &format!("{key} doesn't support values of type: {}", token_name(&value)), None);
@@ -62,6 +65,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
                 let number = plain_integer(&text).parse::<i64>().ok().filter(|number| *number >= 0);
                 number.ok_or_else(|| located(PARSER, at, &format!("failed to parse field [{key}]"), None))
             };
+
             match &*key {
                 "script" if value.is_object() || value.is_string() => update.script = Some(Script::from_json(&value).map_err(failed)?),
                 "doc_as_upsert" => update.doc_as_upsert = flag()?,
@@ -77,6 +81,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
             }
         }
     }
+
     let has_script = update.script.is_some();
     let mut reasons = Vec::new();
     if !has_doc && !has_script {
@@ -88,6 +93,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     if !has_doc && update.doc_as_upsert {
         reasons.push("doc must be specified if doc_as_upsert is enabled".to_owned());
     }
+
     match (Versioning { if_seq_no, if_primary_term, ..Versioning::default() }).condition(false) {
         Ok(condition) => update.condition = Some(condition).filter(|condition| *condition != Condition::None),
         Err(found) => reasons.extend(found),
@@ -99,6 +105,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     if conditional && update.upsert.is_some() {
         reasons.push("upsert requests don't support `if_seq_no` and `if_primary_term`".to_owned());
     }
+
     if !reasons.is_empty() {
         return Err(Error::ActionRequestValidation { reasons });
     }

@@ -16,7 +16,7 @@ pub(super) enum Decision {
     Noop,
 }
 
-/// Runs the scripts of one shard's part of a bulk. Blocking.
+/// Runs the update scripts of one shard bulk. Blocking.
 pub(super) struct UpdateScripts {
     state: Arc<ClusterState>,
     deadline: Instant,
@@ -47,13 +47,16 @@ impl UpdateScripts {
         if clock::now() >= self.deadline {
             return Err(Error::Timeout { reason: "the request timed out before the script of the update ran".to_owned() });
         }
+
         let now_millis = clock::wall_millis();
         let original = json::parse_tree(source)?;
         entries.extend([("op", op.into()), ("_now", now_millis.into()), ("_source", Value::from_node(&original))]);
         let ctx = Value::object(entries)?;
+
         let mut runner = script.compile(&contexts::UPDATE, &self.state.scripts).map_err(failed)?.runner();
         runner.set(0, ctx.clone());
         runner.run(&mut NoDocument).map_err(failed)?;
+
         match ctx.get("op").as_ref().and_then(Value::as_str) {
             Some("delete") => Ok(Decision::Delete),
             Some(chosen) if chosen == op => match ctx.get("_source").filter(Value::is_map) {

@@ -35,16 +35,19 @@ fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Cond
     if id.is_empty() && matches!(item.action, DocumentAction::Update(_) | DocumentAction::Delete) {
         reasons.push("id is missing".to_owned());
     }
+
     let condition = item.versioning.condition(matches!(item.action, DocumentAction::Create { .. })).unwrap_or_else(|found| {
         reasons.extend(found);
         Condition::None
     });
+
     if id.len() > ID_BYTES_MAX {
         reasons.push(format!("id [{id}] is too long, must be no longer than {ID_BYTES_MAX} bytes but was: {}", id.len()));
     }
     if item.pipeline.as_deref() == Some("") {
         reasons.push("pipeline cannot be an empty string".to_owned());
     }
+
     match &item.action {
         DocumentAction::Index { .. }
             if item.id.is_none() && matches!(condition, Condition::External(_) | Condition::ExternalOrEqual(_)) =>
@@ -63,6 +66,7 @@ fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Cond
         }
         _ => {}
     }
+
     Ok(condition)
 }
 

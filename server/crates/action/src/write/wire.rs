@@ -162,6 +162,7 @@ pub(super) fn outcome_to_wire((position, outcome): Outcome) -> Result<wire::Item
         Ok(response) => response,
         Err(error) => return Ok(wire::ItemOutcome { position, error: to_bytes(&error)?, ..wire::ItemOutcome::default() }),
     };
+
     let result = match response.result {
         WriteResult::Created => 0,
         WriteResult::Updated => 1,
@@ -191,6 +192,7 @@ pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Resu
     if !outcome.error.is_empty() {
         return Ok((position, Err(decode(&outcome.error)?)));
     }
+
     let result = match outcome.result {
         0 => WriteResult::Created,
         1 => WriteResult::Updated,
@@ -207,9 +209,11 @@ pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Resu
     };
     let found = outcome.get.map(document_from_wire);
     let get = found.map(|found| {
-        let (index, id) = (index.to_owned(), outcome.id.clone());
+        let index = index.to_owned();
+        let id = outcome.id.clone();
         Box::new(GetResponse { index, id, found: Some(found), fields: serde_json::Map::new(), ignored: Vec::new() })
     });
+
     let response = WriteResponse {
         index: index.to_owned(),
         id: outcome.id,

@@ -45,6 +45,7 @@ pub(super) async fn make(
         Destination::Refused(error) => return Attempt::failed(&bulk, error, false),
         Destination::Leader(target) => target,
     };
+
     // After the switch of an online reindex, only the leader's answer tells whether the write came before it.
     let is_switched = |state: &ClusterState| state.is_altered(&bulk.index.uuid) && state.replications.contains_key(&bulk.index.name);
     let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination || is_switched(state);
@@ -92,6 +93,7 @@ pub(super) fn request_of(
         let index = &bulk.index.name;
         return Err(Error::illegal_argument(format!("[refresh] cannot be used with a write to [{index}], which is a delayed follower")));
     }
+
     let path = destination::extended(path, &services.cluster.state().cluster_uuid, &target.cluster)?;
     let mut write = wire::bulk_to_wire(context, bulk, wait_for)?;
     write.index_uuid = target.uuid.to_string();
@@ -141,9 +143,11 @@ pub(super) async fn send(
 ) -> Result<Vec<Outcome>> {
     let mut response = call(context, remote, request.clone()).await?;
     if response.write.is_none() {
+        // The leader has written nothing, because its group has had more promotions than the request names. Repeat with that count.
         request.promotions = response.promotions;
         response = call(context, remote, request).await?;
     }
+
     let promoted = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
     route::outcomes_of(context, bulk, response.write.ok_or_else(promoted)?)
 }
@@ -161,7 +165,11 @@ fn unanswered(alias: &str, why: &Error) -> Error {
 /// Applies the `refresh` policy to the copies in this cluster. The writes are durable even if that fails.
 async fn refresh_local_copies(services: &Services, context: &Context, target: &Target, bulk: &ShardBulk, outcomes: &[Outcome]) {
     let written = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok());
-    let Some(highest) = written.map(|response| response.seq_no).max().filter(|_| bulk.refresh != RefreshPolicy::None) else { return };
+    let Some(highest) = written.map(|response| response.seq_no).max() else { return };
+    if bulk.refresh == RefreshPolicy::None {
+        return;
+    }
+
     let refreshing = refresh::on_follower(services, context, &bulk.index, bulk.shard, highest, bulk.refresh);
     let altered = || Error::ShardNotReady { reason: format!("[{}] was altered", bulk.index.name) };
     let refreshing = services.cluster.while_holds(refreshing, |state| !state.is_altered(&bulk.index.uuid), altered);

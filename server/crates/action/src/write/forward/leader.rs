@@ -29,20 +29,25 @@ const ANSWER_MARGIN: Duration = Duration::from_millis(500);
 #[tandem_common::boxed]
 pub async fn answer(services: &Services, context: &Context, request: message::ForwardRequest) -> Result<message::ForwardResponse> {
     require_forwarder(services, context)?;
+
     // This error makes the caller turn to another node.
     let stopping = || Error::unreachable(format!("node [{}] is stopping", services.cluster.local_node().name));
     let _in_flight = services.drain.begin_forwarded_write().ok_or_else(stopping)?;
+
     if !request.user.is_empty() {
         let user =
             serde_json::from_slice(&request.user).map_err(|_| Error::illegal_argument("the user of a forwarded write cannot be read"))?;
         forwarded::admit(&services.access, context, &user)?;
     }
+
     let context = &Context { deadline: context.deadline - ANSWER_MARGIN.min(context.remaining() / 10), ..context.clone() };
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
+
     let Some(write) = request.write else {
         return create(services, context, &request.index, &request.path).await.map(|()| message::ForwardResponse::default());
     };
+
     let Some(index) = state.indices.get(&request.index).filter(|index| index.uuid.to_string() == write.index_uuid) else {
         access::require_index(&services.access, context, &[access::ANY_ACTION], &request.index)?;
         let uuid = tandem_common::IndexUuid(write.index_uuid);
@@ -52,17 +57,22 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
         }
         return Err(Error::IndexNotFound { index: request.index });
     };
+
+    // A request that may predate a promotion writes nothing. The response tells the caller the current count.
     let promotions = state.group_of(index).map_or(0, |group| group.promotions);
     if request.promotions < promotions {
         return Ok(message::ForwardResponse { write: None, promotions });
     }
+
     if !request.by_query.is_empty() {
         by_query::accept(services, context, index, &request.by_query).await?;
     }
+
     let mut memory = services.enter(context.action);
     memory.grow(write.items.iter().map(|item| item.source.len() as u64).sum())?;
     let (context, mut bulk, wait_for) = wire::bulk_from_wire(context, Arc::clone(index), write)?;
     let context = &context;
+
     let mut permissions = Permissions::new(services, context);
     let mut outcomes = refuse_items(&mut permissions, &mut bulk);
     if !bulk.items.is_empty() {
@@ -71,6 +81,7 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
         let destination = Destination::of(&state, index, bulk.shard);
         outcomes.extend(attempt::make(services, context, &state, &destination, bulk, wait_for.as_deref(), &request.path).await.outcomes);
     }
+
     Ok(message::ForwardResponse { write: Some(wire::response_to_wire(context, outcomes)?), promotions })
 }
 

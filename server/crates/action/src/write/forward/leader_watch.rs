@@ -7,7 +7,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
 use tandem_state::DiskFault;
 
-/// How long after its question an answer of the other cluster counts. It is below the `alone_after` that `protect` sets.
+/// How long a response of the other cluster is valid, counted from its request. It is below the `alone_after` that `protect` sets.
 const ANSWER_LIFETIME: Duration = Duration::from_millis(4_500);
 /// A renewal proves that a silent leader lives only if it came this long after the silence began. An earlier one may have been in flight.
 const IN_FLIGHT_MARGIN: Duration = Duration::from_millis(500);
@@ -15,7 +15,7 @@ const IN_FLIGHT_MARGIN: Duration = Duration::from_millis(500);
 const VERDICT_TIMEOUT: Duration = Duration::from_millis(2_500);
 /// How long a healthy former leader takes to follow its successor.
 const REJOIN_TIME: Duration = Duration::from_secs(3);
-/// How long a word that other nodes of this cluster serve counts. They are asked for it twice a second.
+/// How long a report that other nodes of this cluster are serving is valid. It is requested twice a second.
 const OTHERS_SERVE_FOR: Duration = Duration::from_millis(1_500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -115,7 +115,7 @@ impl LeaderEvidence {
         }
     }
 
-    /// Whether the latest word is that this cluster has every acknowledged write. Pure.
+    /// Whether the latest report says that this cluster has every acknowledged write. Pure.
     pub fn is_in_sync(&self, now: Instant) -> bool {
         let leases = self.silence.into_iter().flat_map(|silence| [silence.lease, silence.own_lease]).flatten();
         match leases.max_by_key(|lease| lease.renewed) {

@@ -30,7 +30,11 @@ pub fn is_left_out(state: &ClusterState, group: &Group, name: &str) -> bool {
 
 /// On a standby with `forward_requests`: refuses the writes of clients to indices that are left out.
 pub(in crate::write) fn refuse_left_out(state: &ClusterState, context: &Context, batch: &mut Batch) {
-    let Some(group) = state.relaying_group().filter(|group| group.is_followed() && context.subject != Subject::Node) else { return };
+    let Some(group) = state.relaying_group() else { return };
+    if !group.is_followed() || context.subject == Subject::Node {
+        return;
+    }
+
     for (position, write) in batch.writes.iter().enumerate() {
         if is_left_out(state, group, &write.index) {
             batch.settled.entry(position).or_insert_with(|| Err(refusal(&write.index, &group.peer.name)));

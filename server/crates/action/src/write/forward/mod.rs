@@ -44,8 +44,9 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 const PAUSE_SPREAD: Duration = Duration::from_millis(20);
 /// No retry begins later than this, whatever the request's timeout: a shard remembers an operation id for 90 seconds.
 const RETRIES_MAX: Duration = Duration::from_secs(80);
-/// How long a write to a regular index waits for the lead. Long enough for a handover, short enough that a partitioned cluster fails fast.
-const LEAD_WAIT: Duration = Duration::from_secs(2);
+/// How long a write to a regular index waits for the leader lease. Long enough for a switchover, short enough that a partitioned cluster
+/// fails fast.
+const LEADER_LEASE_WAIT: Duration = Duration::from_secs(2);
 /// How long a request waits for a leader in a group with `forward_requests`. The official clients repeat a 503 three times without a pause,
 /// so it must not come early. opensearch-py gives up after ten seconds and does not repeat that, so it must not come late either.
 pub const CLIENT_PATIENCE: Duration = Duration::from_secs(8);
@@ -110,74 +111,87 @@ pub(super) async fn execute(
         std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, EarlierAttempts::default()))).collect();
     let mut done: Vec<Outcome> = Vec::with_capacity(waiting.len());
     let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX, PAUSE_SPREAD);
-    let (mut was_forwarded, mut may_lack_ids) = (false, false);
+    let mut was_forwarded = false;
+    let mut may_lack_ids = false;
+
     loop {
+        // The destination is decided anew for each attempt, because a failover may have changed it.
         let state = services.cluster.state();
         let destination = Destination::of(&state, &bulk.index, bulk.shard);
         let is_here = destination == Destination::Here;
         if let Destination::Leader(target) = &destination {
             was_forwarded = true;
             may_lack_ids |= target.is_copying;
-            waiting.retain(|position, (_, doubt)| {
+            waiting.retain(|position, (_, earlier)| {
                 let Err(refusal) = unknown.check(&state, *position) else { return true };
-                done.push((*position, Err(doubt.error().unwrap_or(refusal))));
+                done.push((*position, Err(earlier.error().unwrap_or(refusal))));
                 false
             });
         }
+
         if is_here && may_lack_ids {
             // A write that arrived by bootstrap or delta resync has no operation id here, so a retry would apply it twice.
-            for (position, (_, doubt)) in &waiting {
-                done.extend(doubt.error().map(|error| (*position, Err(error))));
+            for (position, (_, earlier)) in &waiting {
+                done.extend(earlier.error().map(|error| (*position, Err(error))));
             }
-            waiting.retain(|_, (_, doubt)| doubt.error().is_none());
+            waiting.retain(|_, (_, earlier)| earlier.error().is_none());
             may_lack_ids = false;
         }
+
         if waiting.is_empty() {
             return done;
         }
+
         let items = waiting.iter().map(|(position, (item, _))| (*position, item.clone())).collect();
         let Attempt { outcomes, was_sent } = tokio::select! {
             biased;
             error = stranded(services, &bulk.index.name), if is_here && !context.is_unattended => {
-                done.extend(waiting.iter().map(|(position, (_, doubt))| (*position, Err(doubt.error().unwrap_or_else(|| error.clone())))));
+                for (position, (_, earlier)) in &waiting {
+                    done.push((*position, Err(earlier.error().unwrap_or_else(|| error.clone()))));
+                }
                 return done;
             }
             attempt = attempt::make(services, context, &at_arrival, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]) => attempt,
         };
-        let patience = client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEAD_WAIT });
+
+        let patience =
+            client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEADER_LEASE_WAIT });
         let pause = backoff.step();
         let has_time = context.remaining() > pause
             && clock::now().saturating_duration_since(began) < patience
             && !is_given_up(services, context, &bulk.index.name, pause);
+
         for (position, outcome) in outcomes {
-            let Some((item, mut doubt)) = waiting.remove(&position) else { continue };
+            let Some((item, mut earlier)) = waiting.remove(&position) else { continue };
             match outcome {
-                Err(error) if error.is(ErrorKind::IndexAltered) => done.push((position, Err(doubt.settle(error, false)))),
-                // Retries would go to the same index. The client's go to the one that has its name now.
+                Err(error) if error.is(ErrorKind::IndexAltered) => done.push((position, Err(earlier.settle(error, false)))),
+                // A retry here would go to the same retired index. The client's retry goes to the index that has the name now.
                 Err(Error::IndexClosed { uuid, .. }) if services.cluster.state().retired.contains_key(&uuid) => {
                     let reason = format!("[{}] was retired while the write was under way", bulk.index.name);
-                    done.push((position, Err(doubt.settle(Error::UnavailableShards { reason }, false))));
+                    done.push((position, Err(earlier.settle(Error::UnavailableShards { reason }, false))));
                 }
                 Err(error) if has_time && should_retry(&error, is_here, was_forwarded) => {
                     if was_sent {
-                        doubt.note(error);
+                        earlier.note(error);
                     }
-                    waiting.insert(position, (item, doubt));
+                    waiting.insert(position, (item, earlier));
                 }
-                Err(error) => done.push((position, Err(doubt.settle(error, was_sent)))),
+                Err(error) => done.push((position, Err(earlier.settle(error, was_sent)))),
                 Ok(response) => done.push((position, Ok(response))),
             }
         }
+
         if waiting.is_empty() {
             return done;
         }
+
         planted!(ForwardedUnderNewId, bulk.first_operation_id = operation_id());
         clock::timeout(pause, route::newer_than(services.cluster.watch(), state.version)).await;
     }
 }
 
-/// Returns the 503 of a former leader that is too sick to follow its successor, once this cluster is one. The write would otherwise wait
-/// for a lost shard or a stalled disk, while the client's other address could take it.
+/// Resolves to a 503 once this cluster is a former leader that is too unhealthy to follow its successor. The write would otherwise wait for
+/// a lost shard or a stalled disk, while the client's other address could accept it.
 async fn stranded(services: &Services, name: &str) -> Error {
     let mut has_waited = false;
     loop {
@@ -195,7 +209,7 @@ async fn stranded(services: &Services, name: &str) -> Error {
     }
 }
 
-/// Whether another attempt may succeed. A write that was never forwarded is retried only during a handover of the lead.
+/// Whether another attempt may succeed. A write that was never forwarded is retried only while leadership is changing.
 fn should_retry(error: &Error, is_here: bool, was_forwarded: bool) -> bool {
     if error.type_name() == OUTDATED_USER {
         return false;

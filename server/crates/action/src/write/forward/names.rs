@@ -20,7 +20,8 @@ pub(in crate::write) struct UnknownNames(BTreeMap<usize, String>);
 impl UnknownNames {
     /// Collects them. The pipelines must not have run yet.
     pub(in crate::write) fn of(state: &ClusterState, batch: &Batch) -> Self {
-        let (mut exists, mut unknown) = (BTreeMap::new(), BTreeMap::new());
+        let mut exists = BTreeMap::new();
+        let mut unknown = BTreeMap::new();
         for (position, write) in batch.writes.iter().enumerate().filter(|(position, _)| !batch.settled.contains_key(position)) {
             if !*exists.entry(&write.index).or_insert_with(|| index_names::exists(state, &write.index)) {
                 unknown.insert(position, write.index.clone());
@@ -48,11 +49,13 @@ pub(in crate::write) async fn prepare(services: &Services, context: &Context, ba
         if state.indices.contains_key(&write.index) || batch.settled.contains_key(&position) {
             continue;
         }
-        // The name is checked before an alias gives way to its index.
+
+        // The name is checked before an alias is replaced by its index.
         if let Err(error) = state.refuse_former_branch(&write.index) {
             batch.settled.insert(position, Err(error));
             continue;
         }
+
         // A pipeline may choose another index. Then the index is created after the pipelines, as for any write.
         let creates = write.pipeline.is_none() && !write.require_alias && !matches!(write.action, DocumentAction::Delete);
         if creates && !created.contains_key(&write.index) && !index_names::exists(&state, &write.index) {
@@ -62,6 +65,7 @@ pub(in crate::write) async fn prepare(services: &Services, context: &Context, ba
             };
             created.insert(write.index.clone(), outcome);
         }
+
         let outcome = match created.get(&write.index) {
             Some(outcome) => outcome.clone(),
             None => resolve_write_alias(&state, write),
@@ -88,7 +92,7 @@ fn resolve_write_alias(state: &ClusterState, write: &mut DocumentWrite) -> Resul
     Ok(())
 }
 
-/// Whether the leader of `index` was the write index of `alias` when its metadata was last taken, or else in the newest consistent point.
+/// Whether the leader of `index` was the write index of `alias` when its metadata was last copied, or else in the newest consistent point.
 fn is_leaders_write_index(state: &ClusterState, index: &IndexMetadata, alias: &str) -> bool {
     let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes);
     if group.is_some_and(|group| group.takes_metadata() && !group.may_hold_back()) {
@@ -110,7 +114,8 @@ pub fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Grou
     state.groups.values().map(|group| &**group).find(|group| takes(group) && !state.is_rehearsal_name(name))
 }
 
-/// Auto-creates an index in the cluster that leads its group, or else here. With `forward_requests` it waits for a takeover, like the write.
+/// Auto-creates an index in the cluster that leads its group, or else here. With `forward_requests` it waits for a failover, like the
+/// write.
 #[tandem_common::boxed]
 pub(in crate::write) async fn create_missing(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     let patience = client_patience(&services.cluster.state(), context, name).unwrap_or_default().min(context.remaining());
@@ -145,12 +150,14 @@ pub(super) async fn create_on_leader(services: &Services, context: &Context, gro
     if group.is_paused() {
         return Err(unavailable("while that is paused"));
     }
+
     let path = destination::extended(path, &services.cluster.state().cluster_uuid, &group.peer.uuid)?;
     let user = attempt::user_for(services, context, &services.cluster.state(), &group.peer.uuid)?;
     let remote = attempt::connect(services, context, &group.rule.leader_alias).await?;
     let request =
         message::ForwardRequest { index: name.to_owned(), write: None, path, promotions: group.promotions, by_query: String::new(), user };
     attempt::call(context, &remote, request).await?;
+
     let followed = services.cluster.wait_for(context, |state| index_names::write_index(state, name).ok().map(|_| ())).await;
     followed.ok_or_else(|| unavailable("yet"))
 }
