@@ -46,7 +46,8 @@ impl<'a> Record<'a> {
 
     pub(crate) fn of_document(document: &'a DeltaDocument, mapping_version: u64, origin: Option<i64>) -> Self {
         let DeltaDocument { seq_no, op_term, version, .. } = *document;
-        let (routing, source) = (document.routing.as_deref(), document.source.clone());
+        let routing = document.routing.as_deref();
+        let source = document.source.clone();
         Record { meta: DocumentMeta { id: &document.id, routing, seq_no, op_term, version, source }, mapping_version, origin }
     }
 }
@@ -92,6 +93,7 @@ impl Engine {
             }
             last = operation.seq_no;
         }
+
         self.begin()?;
         self.attempted = last;
 
@@ -145,6 +147,7 @@ impl Engine {
             }
             Ok(())
         });
+
         lanes.retain(|lane| !lane.is_empty());
         self.lanes = lanes;
         outcomes.into_iter().collect()

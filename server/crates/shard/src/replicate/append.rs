@@ -39,6 +39,7 @@ impl Inner {
                 return Err(Error::ShardNotReady { reason: format!("{} does not follow another shard", self.shard) });
             }
         }
+
         self.check_space()?;
         // Held operations take no memory, so they are accepted even while a large release fills the backlog.
         if sequencer.ceiling.is_none() {
@@ -61,6 +62,8 @@ impl Inner {
             let LoggedOperation { seq_no, op_term, .. } = operation;
             check_size(operation.bytes())?;
             last = last.max(Some((seq_no, op_term)));
+
+            // An operation that is already here is skipped if it has the same op term. Otherwise the histories have diverged.
             if seq_no <= sequencer.last {
                 let held = self.log.op_term_at(seq_no);
                 if held != Some(op_term) {
@@ -72,6 +75,7 @@ impl Inner {
                 }
                 continue;
             }
+
             if seq_no != end.next() {
                 return Err(Error::IllegalState { reason: format!("operation [{seq_no}] would leave a gap after [{end}]") });
             }
@@ -81,14 +85,17 @@ impl Inner {
                     detail: format!("op term [{op_term}] is lower than the one before"),
                 });
             }
+
             end = seq_no;
             end_term = Some(op_term);
             logged.push(operation);
         }
+
         // Everything is checked; from here on nothing fails.
         let logged = detach(logged);
         // The index looks these up in every segment, to remove their older versions.
         self.count_id_lookups(logged.iter().filter(|operation| !operation.fresh).count());
+
         if let Some(first) = logged.first() {
             if sequencer.ceiling.is_some() || sequencer.held_from.is_some() {
                 sequencer.held_from.get_or_insert(first.seq_no);
@@ -116,9 +123,10 @@ impl IndexShard {
         let inner = &self.inner;
         let started = clock::now();
         let count = operations.len() as u64;
-        // The wait is short, so that a leader does not take a follower that is slowed for one that has stalled.
+        // The wait is short, so that the leader does not mistake a throttled follower for a stalled one.
         let limit = deadline.min(started + super::replica::SLOWED_WAIT_MAX);
         inner.merges.admit_write(|| operations.iter().map(LoggedOperation::bytes).sum(), limit).await;
+
         if let Some((seq_no, op_term)) = inner.queue_replicated(operations)? {
             let reached = |progress: &Progress| progress.confirmed >= seq_no;
             inner.wait_for_operation(deadline, "the replicated operations", (seq_no, op_term), reached).await?;

@@ -1,4 +1,5 @@
-//! The two limits on the global checkpoint: the ceiling of a delayed follower, and the short hold on a primary while a moment is taken.
+//! The two limits on the global checkpoint: the ceiling of a delayed follower, and the short hold on a primary while a consistent point is
+//! taken.
 //!
 //! Operations above a limit are still stored and replicated, and the *confirmed checkpoint* tracks that progress. Operations that arrive
 //! while a ceiling is set are *held*: they exist only in the translog. They are added to the version map, the retry window and the backlog
@@ -31,7 +32,7 @@ impl Inner {
     pub(crate) fn set_ceiling(self: &Arc<Self>, ceiling: Option<SeqNo>) {
         {
             let mut sequencer = self.sequencer.lock();
-            let ceiling = ceiling.filter(|_| !matches!(sequencer.role, Role::Primary(_)));
+            let ceiling = if matches!(sequencer.role, Role::Primary(_)) { None } else { ceiling };
             if sequencer.ceiling == ceiling {
                 return;
             }
@@ -39,6 +40,7 @@ impl Inner {
             // Under the sequencer lock, so that concurrent calls leave the same ceiling in both places.
             self.tracker.lock().set_ceiling(ceiling);
         }
+
         // Count raising the ceiling as a write. Otherwise an idle shard would flush each time operations are released.
         self.work.times.lock().written = clock::now();
         self.with_tracker(|_| ());
@@ -63,9 +65,11 @@ impl Inner {
         loop {
             let (from, last) = {
                 let sequencer = self.sequencer.lock();
-                (sequencer.held_from.filter(|_| sequencer.ceiling.is_none()), sequencer.last)
+                let from = if sequencer.ceiling.is_none() { sequencer.held_from } else { None };
+                (from, sequencer.last)
             };
             let Some(from) = from else { return Ok(()) };
+
             let owned = self.clone();
             let operations = blocking::run(move || owned.log.read(from, last, READ_STEP_BYTES)).await?;
             if operations.is_empty() {
@@ -120,6 +124,7 @@ impl IndexShard {
         inner.check()?;
         let not_ready = |why: &str| Error::ShardNotReady { reason: format!("{} {why}", inner.shard) };
         let primary_term = self.primary_term().ok_or_else(|| not_ready("is not the active primary"))?;
+
         let promoted = inner.progress.borrow().promoted;
         let checkpoint = {
             let mut tracker = inner.tracker.lock();
@@ -128,8 +133,10 @@ impl IndexShard {
             }
             tracker.hold()
         };
+
         let (release, released) = oneshot::channel::<()>();
-        let (owned, until) = (inner.clone(), clock::now() + HOLD_MAX);
+        let owned = inner.clone();
+        let until = clock::now() + HOLD_MAX;
         inner.tasks.spawn("checkpoint-hold", async move {
             clock::timeout(until.saturating_duration_since(clock::now()), released).await;
             owned.with_tracker(|tracker| tracker.release(checkpoint));

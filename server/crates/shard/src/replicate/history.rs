@@ -233,6 +233,7 @@ impl Inner {
         change: impl FnOnce(&Inner, &mut crate::seqno::RetentionLeases) -> Result<()> + Send + 'static,
     ) -> Result<()> {
         self.check()?;
+
         // The blocking task owns the guard, so the next change waits for the file write even if this caller is cancelled.
         let turn = Arc::clone(&self.lease_turn).lock_owned().await;
         let owned = self.clone();
@@ -247,10 +248,12 @@ impl Inner {
                 }
                 change(&owned, &mut leases).map(|()| leases.list())
             };
+
             let stored = changed.and_then(|list| {
                 planted!(LeaseNotStored, &owned.path, return Ok(()));
                 checked_file::write(&leases_file(&owned.path), &list)
             });
+
             if let Err(error) = &stored {
                 let mut leases = owned.leases.lock();
                 *leases = leases.rolled_back(before);

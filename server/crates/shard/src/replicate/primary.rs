@@ -15,13 +15,13 @@ use tandem_common::{AllocationId, Error, Result, SeqNo, blocking};
 const COPY_BYTES_MAX: usize = 64 << 20;
 
 /// Guards a provisional in-sync mark. Removes the mark on drop unless `kept` is set, as after a timeout or cancellation.
-struct Trial<'a> {
+struct ProvisionalMark<'a> {
     inner: &'a Arc<Inner>,
     copy: &'a str,
     kept: bool,
 }
 
-impl Drop for Trial<'_> {
+impl Drop for ProvisionalMark<'_> {
     fn drop(&mut self) {
         if !self.kept {
             self.inner.with_tracker(|tracker| tracker.unmark(self.copy));
@@ -59,7 +59,8 @@ impl IndexShard {
             (tracker.is_active() && tracker.mark_in_sync(name)).then_some(counted)
         });
         let Some(counted) = counted else { return false };
-        let mut trial = Trial { inner, copy: name, kept: counted };
+        let mut provisional = ProvisionalMark { inner, copy: name, kept: counted };
+
         // Read after the mark, because later writes wait for the copy.
         let unsynced = self.acknowledged_unsynced();
         let until = clock::now() + limit;
@@ -74,9 +75,10 @@ impl IndexShard {
                 (tracker.has_caught_up(name) && has_unsynced, tracker.is_active() && tracker.is_in_sync(name))
             };
             if caught_up {
-                trial.kept = true;
+                provisional.kept = true;
                 return true;
             }
+
             let left = until.saturating_duration_since(clock::now());
             if !counts || inner.check().is_err() || left.is_zero() {
                 return false;
@@ -111,6 +113,7 @@ impl IndexShard {
         if from < lowest {
             return Err(Error::HistoryNotAvailable { from: from.0, lowest: lowest.0 });
         }
+
         let unwrap = |found: Vec<Arc<LoggedOperation>>| found.into_iter().map(Arc::unwrap_or_clone).collect();
         if let Some(found) = inner.log.read_memory(from, bytes_max) {
             return Ok(unwrap(found));

@@ -47,6 +47,7 @@ impl Inner {
         if self.sequencer.lock().role == role {
             return Ok(());
         }
+
         self.log.note_term(primary_term);
         // The term is durable before anything is sequenced under it.
         let mut is_stored = self.log.stores_term(primary_term);
@@ -54,11 +55,13 @@ impl Inner {
         if !is_stored {
             self.store_identity().await?;
         }
+
         if matches!(role, Role::Primary(_)) {
             // Writes are checked against the version map, so it must cover the whole translog.
             self.set_ceiling(None);
             self.enter_all_held().await?;
         }
+
         {
             let mut sequencer = self.sequencer.lock();
             if sequencer.role == Role::Closed {
@@ -69,6 +72,7 @@ impl Inner {
             // No primary has made operations above the ceiling visible.
             let shown = sequencer.ceiling.map_or(end, |ceiling| ceiling.min(end));
             self.progress.send_modify(|progress| progress.promoted = shown);
+
             match sequencer.role {
                 // The translog was cut back on purpose, so the later operations of other copies must not be recovered.
                 _ if sequencer.cut_back && sequencer.ceiling <= Some(end) => sequencer.recovered_max_seq_no = None,
@@ -78,10 +82,12 @@ impl Inner {
             }
             sequencer.role = role;
         }
+
         let mut others = others_in_sync.iter().map(AllocationId::as_str);
         planted!(CopyNotCounted, &self.path, others.by_ref().for_each(drop));
         self.with_tracker(|tracker| tracker.activate(SELF, others));
         self.schedule_trim();
+
         // Do not wait for the other copies: replication to them depends on this activation.
         self.sync_log(clock::now() + DRAIN_WAIT).await?;
         self.catch_up(self.global()).await
@@ -110,9 +116,11 @@ impl Inner {
         let (outcome, moved) = {
             let mut tracker = self.tracker.lock();
             let outcome = change(&mut tracker);
-            let (global, confirmed, copied) =
-                (tracker.global_checkpoint(), tracker.confirmed_checkpoint(), tracker.others_checkpoint(SELF));
+            let global = tracker.global_checkpoint();
+            let confirmed = tracker.confirmed_checkpoint();
+            let copied = tracker.others_checkpoint(SELF);
             self.log.set_global_checkpoint(global);
+
             // Publish under the tracker lock: `copied` can also decrease, so the latest update must win.
             let mut moved = false;
             self.progress.send_if_modified(|progress| {
@@ -129,6 +137,7 @@ impl Inner {
             });
             (outcome, moved)
         };
+
         self.work.news.notify_waiters();
         if moved {
             self.wake_index();
@@ -213,6 +222,7 @@ impl IndexShard {
         if lineage.history == history && inner.sequencer.lock().role == Role::Primary(primary_term) {
             return Ok(());
         }
+
         let highest = inner.log.highest_term();
         if primary_term < highest || lineage.last_op_term().is_some_and(|last| primary_term <= last) {
             let last = lineage.last_op_term().unwrap_or(PrimaryTerm(0));
@@ -220,6 +230,7 @@ impl IndexShard {
                 reason: format!("{} cannot be opened for writes under [{primary_term}]: it has seen [{}]", inner.shard, highest.max(last)),
             });
         }
+
         {
             let mut sequencer = inner.sequencer.lock();
             if !matches!(sequencer.role, Role::Follower(_) | Role::Inactive) {
@@ -228,6 +239,8 @@ impl IndexShard {
             // Fences operations that are still in flight from the leader.
             sequencer.role = Role::Inactive;
         }
+
+        // Everything from the old leader is committed on all in-sync copies before the history forks.
         let others = others_in_sync.iter().map(AllocationId::as_str);
         inner.set_ceiling(None);
         inner.with_tracker(|tracker| if tracker.is_active() { tracker.expect(others) } else { tracker.activate(SELF, others) });
@@ -239,11 +252,14 @@ impl IndexShard {
             // Applying also adds the held operations to the version map, in batches.
             inner.catch_up(end).await?;
         }
+
+        // The fork and the term are durable before anything is sequenced under them.
         if lineage.history != history {
             inner.log.fork(history, inner.log.max_seq_no());
         }
         inner.log.note_term(primary_term);
         inner.store_identity().await?;
+
         {
             let mut sequencer = inner.sequencer.lock();
             if sequencer.role == Role::Closed {
@@ -252,6 +268,7 @@ impl IndexShard {
             sequencer.role = Role::Primary(primary_term);
             sequencer.cut_back = false;
         }
+
         // Meanwhile, the caller may have restored the ceiling at which the translog was cut back.
         inner.set_ceiling(None);
         inner.catch_up(inner.global()).await

@@ -68,6 +68,7 @@ impl Inner {
             if present >= needed || self.sequencer.lock().ceiling.is_some() {
                 return Ok(());
             }
+
             let left = deadline.saturating_duration_since(clock::now());
             if left.is_zero() {
                 let reason = format!("{} needs mapping version [{needed}] and has [{present}]", self.shard);
@@ -83,6 +84,7 @@ impl Inner {
         let follows = |progress: &Progress| progress.refreshed >= progress.global || !self.sequencer.lock().backlog.slowed();
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
         self.merges.admit_write(|| operations.iter().map(LoggedOperation::bytes).sum(), limit).await;
+
         let mut progress = self.progress.subscribe();
         loop {
             let present = progress.borrow_and_update().clone();
@@ -107,6 +109,7 @@ impl Inner {
             return Err(error.clone());
         }
         self.check_matched(&sequencer, primary_term)?;
+
         let Some(first) = operations.first() else { return Ok(None) };
         if first.seq_no != previous.next() {
             let reason = format!("operation [{}] does not follow [{previous}]", first.seq_no);
@@ -127,6 +130,7 @@ impl Inner {
                 let progress = self.progress.borrow();
                 (progress.local, progress.refreshed, progress.global)
             };
+
             let mut held = local;
             planted!(GlobalAboveLocal, &self.path, held = sequencer.last);
             let told = global_checkpoint.min(held);
@@ -145,10 +149,12 @@ impl Inner {
                     progress.assert_ordered();
                 });
             }
+
             let mut local_checkpoint = local;
             planted!(CopyAcknowledgedBeforeSync, &self.path, local_checkpoint = sequencer.last);
             (CopyProgress { local_checkpoint, refreshed_checkpoint: refreshed }, global > before)
         };
+
         if moved {
             self.wake_index();
             self.work.news.notify_waiters();
@@ -211,6 +217,7 @@ impl IndexShard {
             inner.check_primary(&sequencer, primary_term)?;
             (sequencer.last, sequencer.matched)
         };
+
         let (lineage, _) = inner.log.identity();
         // If already matched under this term, operations may be arriving concurrently.
         let known = inner.log.matched_term() == Some(primary_term);
@@ -222,6 +229,7 @@ impl IndexShard {
             })?,
         };
         planted!(CutSkipped, &inner.path, shared = end);
+
         if !known {
             inner.cut_log(shared).await?;
         }
@@ -229,7 +237,11 @@ impl IndexShard {
             inner.log.note_match(primary_term, primary);
             inner.store_identity().await?;
         }
+
+        // The primary treats the returned operation as this copy's local checkpoint, so it must be durable.
         inner.sync_log(clock::now() + DRAIN_WAIT).await?;
+
+        // Appends are accepted only from here on, after the truncation.
         if !matched {
             let mut sequencer = inner.sequencer.lock();
             inner.check_primary(&sequencer, primary_term)?;
@@ -265,16 +277,19 @@ impl IndexShard {
         if operations.is_empty() {
             return inner.advance(primary_term, global_checkpoint);
         }
+
         let started = clock::now();
         let count = operations.len() as u64;
         // Reject a stale or unmatched primary before any waiting.
         inner.check_matched(&inner.sequencer.lock(), primary_term)?;
         inner.wait_for_mapping(&operations, deadline).await?;
         inner.wait_for_indexing(&operations, deadline).await;
+
         let last = inner.sequence_as_replica(primary_term, previous, operations)?;
         inner.work.times.lock().written = started;
         // Advance now, so that operations that are already committed do not wait for the next sync.
         let early = inner.advance(primary_term, global_checkpoint)?;
+
         if inner.log.has_pending() {
             inner.want_sync();
         }
@@ -285,6 +300,7 @@ impl IndexShard {
             let reached = |progress: &Progress| progress.local >= seq_no;
             inner.wait_for_operation(deadline, "the operations of the primary", (seq_no, op_term), reached).await?;
         }
+
         inner.counters.indexing.add(count, clock::now().saturating_duration_since(started));
         inner.advance(primary_term, global_checkpoint)
     }

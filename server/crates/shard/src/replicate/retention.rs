@@ -41,7 +41,9 @@ impl Inner {
     pub(crate) fn trim_log(&self, durable: SeqNo) -> Result<()> {
         let settings = self.settings.load();
         let now = clock::now();
-        let (grants, period) = (self.grants_leases(), self.lease_period());
+        let grants = self.grants_leases();
+        let period = self.lease_period();
+
         let retried = {
             let mut sequencer = self.sequencer.lock();
             sequencer.operation_ids.expire(self.global(), now);
@@ -52,8 +54,10 @@ impl Inner {
             points.retain(|point| point.strong_count() > 0);
             points.iter().filter_map(|point| point.upgrade()).map(|first| *first).min()
         };
+
         // If the disk space cannot be read, the disk-based limits do not apply.
         let disk = fs::disk_space(&self.path).ok();
+
         // Hold the lease lock, so that a lease granted later sees which operations were trimmed.
         let forgotten = {
             let mut leases = self.leases.lock();
@@ -62,6 +66,8 @@ impl Inner {
                     log::warn!(shard = %self.shard, lease = lease.id, "retention lease expired");
                 }
             }
+
+            // History from `unleased` on is kept anyway, so only what lies below it counts against the limit for leases.
             let joining = self.tracker.lock().lowest_needed();
             let unleased = retried.into_iter().chain(joining).chain(pinned).fold(durable.next(), SeqNo::min);
             let kept_by = |lowest: Option<SeqNo>| match lowest.filter(|lowest| *lowest < unleased) {
@@ -71,6 +77,7 @@ impl Inner {
                 }
                 None => 0,
             };
+
             let mut kept = kept_by(leases.lowest());
             let (max, bound) = bytes_max(kept, settings.retention_bytes_max, disk);
             while grants && kept > max {
@@ -81,11 +88,13 @@ impl Inner {
                 }
                 kept = kept_by(leases.lowest());
             }
+
             let mut leased = leases.lowest();
             planted!(TrimmedAboveLease, &self.path, leased = None);
             let keep_from = leased.into_iter().fold(unleased, SeqNo::min);
             self.log.forget(keep_from, settings.gc_deletes, now)
         };
+
         self.log.remove(forgotten)
     }
 }

@@ -1,5 +1,5 @@
 //! Rolls a delayed follower back: the operations above a chosen sequence number are saved to a file, and then truncated. A promotion to an
-//! earlier moment does that, and so does a follower whose leader has forked from operations that it holds.
+//! earlier consistent point does that, and so does a follower whose leader has forked from operations that it holds.
 //!
 //! The file is durable before the translog changes. After a crash at any step, repeating the call completes the rollback. It either
 //! rewrites the same file, or finds no operations above the sequence number and leaves the file unchanged.
@@ -19,6 +19,7 @@ impl Inner {
         if end <= last {
             return Ok(());
         }
+
         let mut saved = SavedFile::begin(file, Checkpoint { history: self.log.lineage().history_at(last).clone(), seq_no: last })?;
         let mut next = last.next();
         while next <= end {
@@ -27,6 +28,7 @@ impl Inner {
             next = operations.last().ok_or_else(missing)?.seq_no.next();
             operations.iter().try_for_each(|operation| saved.add_operation(operation))?;
         }
+
         let Some(path) = saved.finish()? else { return Ok(()) };
         log::warn!(shard = %self.shard, operations = end.0 - last.0, file = %path.display(), "rolled-back operations were saved to a file");
         Ok(())
@@ -50,12 +52,14 @@ impl IndexShard {
         if inner.sequencer.lock().cut_back {
             return Ok(());
         }
+
         inner.step_down(Role::Inactive)?;
         inner.set_ceiling(Some(cut_at));
         let last = cut_at.max(inner.tracker.lock().global_checkpoint());
         if last > cut_at {
             log::warn!(shard = %inner.shard, place = cut_at.0, last = last.0, "operations above the rollback point are already applied");
         }
+
         planted!(CutBeforeSaved, inner.cut_log(last).await?);
         let owned = inner.clone();
         blocking::run_in(Lane::Stores, move || owned.save_above(last, file)).await?;
@@ -79,6 +83,7 @@ impl IndexShard {
         let inner = &self.inner;
         let _turn = inner.flush_turn.lock().await;
         inner.check()?;
+
         inner.step_down(Role::Inactive)?;
         let committed = {
             let mut tracker = inner.tracker.lock();
@@ -90,6 +95,7 @@ impl IndexShard {
             let detail = format!("the leader has forked there, and the operations up to [{committed}] are applied");
             return Err(Error::HistoryMismatch { seq_no: cut_at.0, detail });
         }
+
         let owned = inner.clone();
         blocking::run(move || owned.save_above(cut_at, file)).await?;
         inner.cut_log(cut_at).await?;

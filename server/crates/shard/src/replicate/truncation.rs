@@ -49,6 +49,7 @@ impl Inner {
 
     fn truncate(&self, last: SeqNo) -> Result<()> {
         self.tracker.lock().unconfirm_above(last);
+
         let mut documents = HashMap::new();
         // Held operations are not in the version map, so there is nothing to restore for them.
         let held_from = self.sequencer.lock().held_from;
@@ -56,7 +57,10 @@ impl Inner {
         self.visit_log(last.next(), entered, |id, _| {
             documents.insert(id.to_owned(), None);
         })?;
+
         self.log.truncate_above(last)?;
+
+        // Each affected document returns to its last remaining version in the translog.
         let from = self.log.recent_from().min(self.searcher.load().checkpoint.next()).max(self.log.lowest());
         if !documents.is_empty() {
             self.visit_log(from, last, |id, version| {
@@ -65,6 +69,7 @@ impl Inner {
                 }
             })?;
         }
+
         self.sequencer.lock().undo(last, &documents, clock::now());
         self.tracker.lock().cut(SELF, last);
         let cuts = self.log.cuts();

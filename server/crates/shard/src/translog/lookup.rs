@@ -60,11 +60,13 @@ impl Translog {
                     }
                 }
             }
+
             if found.len() == before {
                 break;
             }
             next = found.last().map_or(next, |operation| operation.seq_no.next());
         }
+
         Ok(found)
     }
 
@@ -91,6 +93,7 @@ impl Translog {
         if seq_no > queue.max_seq_no {
             return Ok(Source::None);
         }
+
         if let Some(first) = queue.tail.front().map(|operation| operation.seq_no)
             && seq_no >= first
         {
@@ -98,6 +101,7 @@ impl Translog {
             // Copy at most `TAIL_STEP` operations at a time, so that the lock is held briefly.
             return Ok(Source::Memory(queue.tail.iter().skip(skip).take(TAIL_STEP).cloned().collect()));
         }
+
         let lowest = queue.generations.front().map_or(SeqNo(0), |oldest| oldest.range.first_seq_no);
         let generation = queue.generations.iter().rev().find(|generation| generation.range.first_seq_no <= seq_no);
         let Some(generation) = generation else {
@@ -108,7 +112,7 @@ impl Translog {
 
     /// Passes operations of one file to `take` until that returns false. About `bytes_wanted` are expected.
     ///
-    /// Opening does not read older files, so their positions are unknown. They are noted on the way, or every batch of a follower that
+    /// Opening does not read older files, so their positions are unknown. They are recorded on the way, or every batch of a follower that
     /// catches up would read its file from the start.
     fn read_file(
         &self,
@@ -126,7 +130,7 @@ impl Translog {
         }
 
         let mut passed = Vec::new();
-        let mut noted_offset = reader.position().offset;
+        let mut last_indexed_offset = reader.position().offset;
         loop {
             let position = reader.position();
             let operation = match reader.next()? {
@@ -135,20 +139,21 @@ impl Translog {
                 Next::Entry(Entry::Mark(_)) => continue,
                 Next::Entry(Entry::Operation(operation)) => operation,
             };
-            if position.offset >= noted_offset + POSITION_SPACING {
+            if position.offset >= last_indexed_offset + POSITION_SPACING {
                 passed.push((operation.seq_no, position));
-                noted_offset = position.offset;
+                last_indexed_offset = position.offset;
             }
             if operation.seq_no > to || (operation.seq_no >= from && !take(operation)) {
                 break;
             }
         }
-        self.note_positions(range, passed);
+
+        self.add_positions(range, passed);
         Ok(())
     }
 
-    /// Adds the positions that lie beyond the known ones. The writer notes those of the newest file, and a truncation changes `range`.
-    fn note_positions(&self, range: &GenerationRange, passed: Vec<(SeqNo, Position)>) {
+    /// Adds the positions that lie beyond the known ones. The writer records those of the newest file, and a truncation changes `range`.
+    fn add_positions(&self, range: &GenerationRange, passed: Vec<(SeqNo, Position)>) {
         let mut queue = self.queue.lock();
         let Some(generation) = queue.generations.iter_mut().rev().skip(1).find(|generation| generation.range == *range) else { return };
         let last = generation.positions.last().map(|(seq_no, _)| *seq_no);

@@ -166,6 +166,7 @@ impl Translog {
         let path = checkpoint::path(folder);
         let checkpoint = checkpoint::read(folder)?.ok_or_else(|| Error::Corrupt { reason: format!("[{}] is missing", path.display()) })?;
         Self::remove_unreferenced_files(folder, &checkpoint)?;
+
         let mut lineage = checkpoint.lineage.clone();
         let mut global = checkpoint.global_checkpoint;
         let mut generations: VecDeque<Generation> = VecDeque::new();
@@ -175,25 +176,30 @@ impl Translog {
         for (number, range) in checkpoint.generations.iter().enumerate() {
             let newest = number + 1 == checkpoint.generations.len();
             let mut generation = Generation { range: *range, positions: Vec::new(), closed_at: clock::now() };
+            // An older file that is fully indexed is read only if it is recent enough to restore tombstones from.
             if newest || range.last_seq_no > applied || newer_bytes(number) <= REREAD_BYTES_MAX {
                 let stop;
                 (stop, durable) = Self::scan(folder, &mut generation, newest, &mut global, &mut |operation: LoggedOperation| {
-                    lineage.note_if_newer(&operation);
+                    lineage.record_if_newer(&operation);
                     visit(operation);
                 })?;
                 end = Some(stop);
             }
             generations.push_back(generation);
         }
+
         let (Some(newest), Some(end)) = (generations.back_mut(), end) else {
             return Err(Error::Corrupt { reason: format!("[{}] names no file", path.display()) });
         };
+
+        // The index holds only durable operations, so a translog that ends below it has lost some.
         let last = newest.range.last_seq_no;
         if last < applied {
             let detail = format!("the log ends at [{last}], below the index at [{applied}]");
             return Err(reader::corrupt(&checkpoint::generation_path(folder, newest.range.generation), end.offset, &detail));
         }
         lineage.truncate(last);
+
         let writer = LogWriter::resume(folder, newest.range, end, durable)?;
         let log = Self::assemble(folder, writer, generations.into(), lineage, last);
         {
@@ -237,10 +243,12 @@ impl Translog {
                 &format!("the file ends before its durable length [{durable}]"),
             ));
         }
+
         if !newest {
             // Any bytes past this length were discarded when the translog rolled.
             reader.limit(durable);
         }
+
         let broken = loop {
             let position = reader.position();
             match reader.next()? {
@@ -262,6 +270,8 @@ impl Translog {
                 }
             }
         };
+
+        // A broken frame is a torn tail only in the newest file, beyond all that is known to be synced. Anywhere else it is corruption.
         let position = reader.position();
         if let Some(detail) = broken {
             if position.offset < durable || !newest || reader.highest_mark_after()? > position.offset {
@@ -271,6 +281,7 @@ impl Translog {
                 log::info!(generation = generation.range.generation, offset = position.offset, detail, "truncating a torn translog tail");
             }
         }
+
         generation.range.last_seq_no = SeqNo(expected.0 - 1);
         generation.range.length = position.offset;
         if !newest && generation.range.last_seq_no != recorded_last {
@@ -305,11 +316,13 @@ impl Translog {
             let mut queue = self.queue.lock();
             (std::mem::take(&mut queue.pending), queue.global_checkpoint)
         };
+
         let mut late = false;
         planted!(AcknowledgedBeforeSync, &self.folder, late = !pending.is_empty());
         let (written, full) = match if pending.is_empty() { Ok(None) } else { writer.write(&pending).map(Some) } {
             Ok(written) => (written, false),
             Err(Error::DiskFull { .. }) => {
+                // The batch returns to the front of the queue, ahead of what was appended meanwhile.
                 let mut queue = self.queue.lock();
                 let later = std::mem::replace(&mut queue.pending, pending);
                 planted!(FullDiskForgets, &self.folder, queue.pending.clear());
@@ -319,11 +332,13 @@ impl Translog {
             }
             Err(error) => return Err(error),
         };
+
         if sync && writer.needs_sync() && !late {
             writer.mark(global)?;
             writer.sync()?;
             self.syncs.fetch_add(1, Ordering::Relaxed);
         }
+
         let up_to = {
             let mut queue = self.queue.lock();
             if let Some(written) = written {
@@ -335,6 +350,7 @@ impl Translog {
         };
         let durable = (!writer.needs_sync() || late).then_some(up_to);
         let cuts = self.cuts();
+
         if writer.length() >= roll_at && !full {
             return match self.roll_with(&mut writer) {
                 // Keep using the current file; the next commit retries the roll.
@@ -374,6 +390,7 @@ impl Translog {
         if lists_first {
             self.write_checkpoint(writer, &[ended, next.durable_range()])?;
         }
+
         let mut queue = self.queue.lock();
         let now = clock::now();
         if let Some(newest) = queue.generations.back_mut() {
@@ -401,7 +418,7 @@ impl Translog {
     /// Returns when the oldest file was closed, or `None` if there is only one file.
     pub(crate) fn oldest_closed_at(&self) -> Option<Instant> {
         let queue = self.queue.lock();
-        queue.generations.front().filter(|_| queue.generations.len() > 1).map(|oldest| oldest.closed_at)
+        if queue.generations.len() > 1 { queue.generations.front().map(|oldest| oldest.closed_at) } else { None }
     }
 
     /// Trims, in memory only, the files that end below `keep_from` and have been closed for at least `window`. The caller must hold the
@@ -410,11 +427,11 @@ impl Translog {
         let mut queue = self.queue.lock();
         let mut forgotten = Vec::new();
         while queue.generations.len() > 1 {
-            let goes = queue
+            let is_expired = queue
                 .generations
                 .front()
                 .is_some_and(|oldest| oldest.range.last_seq_no < keep_from && now.saturating_duration_since(oldest.closed_at) >= window);
-            if !goes {
+            if !is_expired {
                 break;
             }
             forgotten.extend(queue.generations.pop_front().map(|oldest| oldest.range.generation));
@@ -430,6 +447,7 @@ impl Translog {
         if doomed.is_empty() {
             return Ok(());
         }
+
         let newest = writer.durable_range();
         self.write_checkpoint(&mut writer, &[newest])?;
         while let Some(generation) = doomed.last() {
@@ -477,6 +495,7 @@ impl Translog {
                 global_checkpoint: queue.global_checkpoint,
             }
         };
+
         writer.guarded(|_| checkpoint::write(&self.folder, &checkpoint))?;
         self.queue.lock().stored_term = checkpoint.highest_term;
         Ok(())
@@ -662,7 +681,7 @@ impl Queue {
 
 impl Lineage {
     /// Records the op term of a replayed operation, unless the lineage already has it.
-    fn note_if_newer(&mut self, operation: &LoggedOperation) {
+    fn record_if_newer(&mut self, operation: &LoggedOperation) {
         if self.op_term_at(operation.seq_no) != Some(operation.op_term) {
             self.truncate(SeqNo(operation.seq_no.0 - 1));
             self.note(operation.seq_no, operation.op_term);

@@ -47,6 +47,7 @@ impl FrameReader {
             return Err(corrupt(&path, end, "the file is too short"));
         }
         file.read_exact_at(&mut bytes, 0)?;
+
         let (header, chain) = FileHeader::decode(&bytes).ok_or_else(|| corrupt(&path, 0, "the header is damaged"))?;
         if header.generation != range.generation
             || header.first_seq_no != range.first_seq_no
@@ -54,6 +55,7 @@ impl FrameReader {
         {
             return Err(corrupt(&path, 0, "the header is that of another file"));
         }
+
         let at = Position { offset: FILE_HEADER as u64, chain };
         Ok(FrameReader { file, generation: range.generation, at, end, buffer: Bytes::new(), chunk_bytes: CHUNK_BYTES })
     }
@@ -104,6 +106,7 @@ impl FrameReader {
         if self.at.offset >= self.end {
             return Ok(Next::End);
         }
+
         if !self.fill(FRAME_HEADER)? {
             return Ok(Next::Broken("the frame header is cut off"));
         }
@@ -113,6 +116,7 @@ impl FrameReader {
         if length == 0 || length > RECORD_BYTES_MAX {
             return Ok(Next::Broken("the record length is impossible"));
         }
+
         if !self.fill(FRAME_HEADER + length)? {
             return Ok(Next::Broken("the record is cut off"));
         }
@@ -122,6 +126,7 @@ impl FrameReader {
         if !is_intact {
             return Ok(Next::Broken("the checksum does not match"));
         }
+
         let Some(entry) = record::decode(self.generation, payload) else {
             return Ok(Next::Broken("the record cannot be read"));
         };

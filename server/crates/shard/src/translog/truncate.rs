@@ -40,6 +40,7 @@ impl Translog {
             }
             std::mem::take(&mut queue.pending)
         };
+
         // Queued operations that are kept are written first, so that only files need to be truncated.
         let kept: Vec<Arc<LoggedOperation>> = kept.into_iter().filter(|operation| operation.seq_no <= last).collect();
         if !kept.is_empty() {
@@ -50,6 +51,7 @@ impl Translog {
             writer.sync()?;
             self.syncs.fetch_add(1, Ordering::Relaxed);
         }
+
         let mut dropped = Vec::new();
         if writer.durable_range().last_seq_no > last {
             let cut = self.find_cut(last)?;
@@ -57,8 +59,11 @@ impl Translog {
             *writer = LogWriter::begin(&self.folder, cut.next)?;
             dropped = self.queue.lock().cut_files(last, &cut);
         }
+
         self.queue.lock().cut_memory(last);
         self.cuts.fetch_add(1, Ordering::AcqRel);
+
+        // Replacing the checkpoint commits the truncation. Files are deleted only once it no longer lists them.
         let newest = writer.durable_range();
         self.write_checkpoint(&mut writer, &[newest])?;
         for generation in dropped {
@@ -76,6 +81,7 @@ impl Translog {
             let newest = queue.generations.back().map_or(0, |generation| generation.range.generation);
             (kept, newest, queue.generations.front().map(|generation| generation.range))
         };
+
         let (length, chain) = match kept {
             Some((range, seek_to)) => {
                 let end = self.end_of(&range, seek_to, last)?;

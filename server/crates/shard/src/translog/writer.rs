@@ -31,7 +31,7 @@ pub(super) struct LogWriter {
     synced_length: u64,
     /// The length of the file including preallocated space. A sync below it need not persist a new length.
     allocated: u64,
-    noted: u64,
+    last_indexed_offset: u64,
     broken: bool,
     /// Whether the copy is closed. Another instance may then own the file.
     closed: bool,
@@ -65,6 +65,7 @@ impl LogWriter {
         if file.len()? != end.offset {
             file.set_len(end.offset)?;
         }
+
         // If an earlier sync of the tail failed, it may be only in the page cache, and no later sync would write it. Writing it again makes
         // the sync below cover it.
         let mut offset = durable;
@@ -76,6 +77,7 @@ impl LogWriter {
             file.write_all_at(&bytes, offset)?;
             offset += bytes.len() as u64;
         }
+
         planted!(CutTooFar, folder, file.set_len(end.offset - 1)?);
         file.sync_all()?;
         range.length = end.offset;
@@ -90,7 +92,7 @@ impl LogWriter {
             end,
             synced_length: end.offset,
             allocated: end.offset,
-            noted: 0,
+            last_indexed_offset: 0,
             broken: false,
             closed: false,
             buffer: Vec::new(),
@@ -129,9 +131,9 @@ impl LogWriter {
         let mut positions = Vec::new();
         for operation in operations {
             let offset = self.end.offset + self.buffer.len() as u64;
-            if self.noted == 0 || offset >= self.noted + super::POSITION_SPACING {
+            if self.last_indexed_offset == 0 || offset >= self.last_indexed_offset + super::POSITION_SPACING {
                 positions.push((operation.seq_no, Position { offset, chain: self.end.chain }));
-                self.noted = offset;
+                self.last_indexed_offset = offset;
             }
             self.end.chain = record::encode_operation(&mut self.buffer, self.end.chain, operation);
             self.range.last_seq_no = operation.seq_no;
@@ -139,6 +141,7 @@ impl LogWriter {
                 self.write_buffer()?;
             }
         }
+
         self.write_buffer()?;
         self.buffer.shrink_to(BUFFER_KEPT_BYTES);
         self.range.length = self.end.offset;
@@ -172,6 +175,7 @@ impl LogWriter {
         if self.broken {
             return Err(Error::Io { reason: format!("an earlier write or sync of [{}] failed", self.file.path().display()) });
         }
+
         // Only the outcome resets the flag, so a panic in between leaves the writer unusable.
         self.broken = true;
         let outcome = work(self);
@@ -181,11 +185,15 @@ impl LogWriter {
 
     /// Runs a write, and truncates the file to its previous length if the disk fills up.
     fn all_or_nothing<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        let (end, range, noted) = (self.end, self.range, self.noted);
+        let end = self.end;
+        let range = self.range;
+        let last_indexed_offset = self.last_indexed_offset;
         let outcome = work(self);
         if matches!(outcome, Err(Error::DiskFull { .. })) {
             self.buffer.clear();
-            (self.end, self.range, self.noted) = (end, range, noted);
+            self.end = end;
+            self.range = range;
+            self.last_indexed_offset = last_indexed_offset;
             self.guarded(|writer| Ok(writer.file.set_len(end.offset)?))?;
             self.allocated = end.offset;
         }

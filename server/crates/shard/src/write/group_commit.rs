@@ -51,7 +51,8 @@ impl Inner {
 
     /// Returns when unsynced operations are synced at the latest.
     fn sync_due(&self) -> Instant {
-        let (settings, times) = (self.settings.load(), *self.work.times.lock());
+        let settings = self.settings.load();
+        let times = *self.work.times.lock();
         let for_refresh = match settings.refresh_interval {
             RefreshInterval::Never => None,
             RefreshInterval::Adaptive => Some(times.synced + ADAPTIVE_SYNC_INTERVAL),
@@ -77,6 +78,7 @@ impl Inner {
             }
             sync
         };
+
         let owned = self.clone();
         let committed = self.syncs.run(move || owned.log.commit(sync, settings.generation_threshold_bytes)).await;
         let committed = committed?;
@@ -84,6 +86,7 @@ impl Inner {
         if sync {
             self.work.times.lock().synced = now;
         }
+
         let checkpoints = committed.durable.map(|durable| {
             let mut tracker = self.tracker.lock();
             // Check under the tracker lock: a truncation first cuts the translog, then lowers the local checkpoint under this lock.
@@ -95,6 +98,7 @@ impl Inner {
             (global, confirmed)
         });
         self.progress.send_modify(|progress| {
+            // A truncation since this commit has invalidated its positions.
             if progress.cuts != committed.cuts {
                 return;
             }
@@ -109,10 +113,12 @@ impl Inner {
             }
             progress.assert_ordered();
         });
+
         if checkpoints.is_some() {
             self.wake_index();
             self.work.news.notify_waiters();
         }
+
         if committed.full {
             // Keep the sync request, since the queued operations are still not durable.
             self.work.sync_wanted.fetch_or(sync, Ordering::AcqRel);
@@ -154,10 +160,10 @@ impl Inner {
 async fn run_log(inner: Arc<Inner>) {
     let pause = RetryPause::new();
     loop {
-        // Subscribe before the commit looks at the memory, so that no notification is missed.
+        // Subscribe before the commit checks the memory pressure, so that no notification is missed.
         let pressure = inner.buffer.changed();
-        let open = match inner.commit_log(Syncing::IfDue).await {
-            Ok(open) => open,
+        let has_unsynced = match inner.commit_log(Syncing::IfDue).await {
+            Ok(has_unsynced) => has_unsynced,
             Err(Error::DiskFull { .. }) if !inner.stopped() => {
                 pause.wait().await;
                 continue;
@@ -165,13 +171,17 @@ async fn run_log(inner: Arc<Inner>) {
             Err(error) => return inner.judge(&error),
         };
         pause.reset();
+
         if inner.log.has_pending() {
             continue;
         }
-        if open && inner.stopped() {
+
+        if has_unsynced && inner.stopped() {
             return;
         }
-        if open {
+
+        // Written data is still unsynced: wait until its sync is due, more work arrives, or the memory pressure changes.
+        if has_unsynced {
             let left = inner.sync_due().saturating_duration_since(clock::now());
             let woken = async {
                 tokio::select! {
@@ -183,16 +193,21 @@ async fn run_log(inner: Arc<Inner>) {
             clock::timeout(left, woken).await;
             continue;
         }
+
         if inner.more_to_log().await {
             continue;
         }
+
+        // The translog is idle, so no further commit will record the current global checkpoint.
         let owned = inner.clone();
         if let Err(error) = blocking::run(move || owned.log.mark_quiet()).await {
             return inner.judge(&error);
         }
+
         if inner.stopped() {
             return;
         }
+
         // A swap, so that the check below sees the changes of each caller of `wake_log` that found the loop running.
         inner.work.log_running.swap(false, Ordering::AcqRel);
         let more = inner.log.has_pending() || inner.work.sync_wanted.load(Ordering::Acquire);

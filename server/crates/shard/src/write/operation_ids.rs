@@ -71,6 +71,7 @@ impl OperationIds {
         if operation_id == 0 {
             return;
         }
+
         if let Some((_, first_id, first_seq_no)) = self.order.back().copied()
             && let Some(run) = self.runs.get_mut(&first_id)
             && run.first_seq_no == first_seq_no
@@ -82,6 +83,7 @@ impl OperationIds {
             self.bytes += 1;
             return;
         }
+
         let run = Run { first_seq_no: sequenced.seq_no, op_term: sequenced.op_term, outcomes: SmallVec::from_slice(&[sequenced.outcome]) };
         self.bytes += run.bytes();
         if let Some(before) = self.runs.insert(operation_id, run) {
@@ -116,12 +118,13 @@ impl OperationIds {
     pub(crate) fn expire(&mut self, committed: SeqNo, now: Instant) {
         while let Some((since, first_id, first_seq_no)) = self.order.front().copied() {
             let run = self.runs.get(&first_id).filter(|run| run.first_seq_no == first_seq_no);
-            let goes = run.is_none_or(|run| {
+            let is_evictable = run.is_none_or(|run| {
                 run.last_seq_no() <= committed && (self.bytes > BYTES_MAX || now.saturating_duration_since(since) >= RETRY_WINDOW)
             });
-            if !goes {
+            if !is_evictable {
                 break;
             }
+
             self.order.pop_front();
             if run.is_some()
                 && let Some(run) = self.runs.remove(&first_id)
@@ -130,6 +133,7 @@ impl OperationIds {
                 self.forgotten = self.forgotten.max(first_id.saturating_add(run.outcomes.len() as u64 - 1));
             }
         }
+
         if self.order.is_empty() {
             self.order.shrink_to(0);
         }

@@ -250,9 +250,11 @@ impl Inner {
             };
             operations.iter().filter_map(known).collect()
         };
+
         if known.is_empty() {
             return Ok(Replays::new());
         }
+
         let owned = self.clone();
         blocking::run(move || {
             let mut replays = Replays::with_capacity(known.len());
@@ -335,6 +337,7 @@ impl Inner {
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
         }
+
         let op_term = match sequencer.role {
             Role::Primary(primary_term) => primary_term,
             Role::Closed => return Err(self.closed()),
@@ -344,6 +347,8 @@ impl Inner {
         };
         self.check_space()?;
         sequencer.backlog.admit(&self.shard)?;
+
+        // The lookups and replays were read without the lock, so they are validated under it.
         let known = |operation: &ParsedOperation| {
             let id = operation.operation.operation_id;
             replays.contains_key(&id) || sequencer.operation_ids.get(id).is_none()
@@ -352,18 +357,22 @@ impl Inner {
             // A duplicate was sequenced after `find_replays`. Retry to read its result, regardless of the attempt limit.
             return Ok(None);
         }
-        let held = sequencer.versions.lookup_holds(lookups.checkpoint);
+
+        let lookups_hold = sequencer.versions.lookup_holds(lookups.checkpoint);
         let complete = operations.iter().all(|operation| {
             sequencer.is_new(operation)
                 || sequencer.versions.get(operation.id()).is_some()
                 || lookups.found.contains_key(operation.id())
                 || self.searcher.load().searcher.num_docs() == 0
         });
-        let stale = !(held && complete);
+        let stale = !(lookups_hold && complete);
         if stale && !last_attempt {
             return Ok(None);
         }
-        let fresh = stale.then(|| self.searcher.load_full());
+
+        // The last attempt looks the ids up under the lock, so that constant refreshes cannot starve the write.
+        let current_searcher = stale.then(|| self.searcher.load_full());
+
         let mut batch = Batch { results: Vec::with_capacity(operations.len()), rests_on: None, indexed: 0, deleted: 0 };
         let mut logged: Vec<LoggedOperation> = Vec::with_capacity(operations.len());
         let now = clock::now();
@@ -371,11 +380,14 @@ impl Inner {
         let mut unmet_version: Option<i64> = None;
         let offered = operations.len();
         for operation in operations.drain(..) {
+            // The previous operation did not get its expected version, so the later ones, which may be computed from it, get no result.
             if unmet_version.is_some() {
                 break;
             }
             unmet_version = operation.expected_version;
             let id = operation.id();
+
+            // A retry gets its original result, unless that operation has been truncated from the translog.
             if let Some(Some(first)) = replays.get(&operation.operation.operation_id)
                 && self.log.op_term_at(first.seq_no) == Some(first.op_term)
             {
@@ -383,10 +395,11 @@ impl Inner {
                 batch.results.push(Ok(*first));
                 continue;
             }
+
             let present = match sequencer.versions.get(id) {
                 Some(version) => Present::Known(version),
                 None if sequencer.is_new(&operation) => Present::Missing,
-                None => match &fresh {
+                None => match &current_searcher {
                     Some(searcher) => match searcher.find(id) {
                         Ok(found) => found.into(),
                         // Earlier operations have their sequence numbers, so they must still reach the translog.
@@ -398,6 +411,7 @@ impl Inner {
                     None => lookups.found.get(id).copied().unwrap_or(Present::Missing),
                 },
             };
+
             let WriteOperation { id, routing, kind, condition, operation_id } = operation.operation;
             let verdict = match decide(&kind, condition, present) {
                 Ok(verdict) => verdict,
@@ -413,6 +427,7 @@ impl Inner {
                     continue;
                 }
             };
+
             let seq_no = sequencer.last.next();
             let fresh = !matches!(present, Present::Known(version) if !version.deleted);
             let kind = match kind {
@@ -428,6 +443,7 @@ impl Inner {
             let mapping_version = operation.mapping_version;
             let entry =
                 LoggedOperation { seq_no, op_term, mapping_version, operation_id, version: verdict.version, id, routing, fresh, kind };
+
             sequencer.last = seq_no;
             sequencer.versions.put(&entry.id, Version::of(&entry));
             sequencer.operation_ids.put(operation_id, Sequenced { seq_no, op_term, outcome: verdict.outcome }, now);
@@ -438,6 +454,7 @@ impl Inner {
             unmet_version = unmet_version.filter(|expected| *expected != verdict.version);
             logged.push(entry);
         }
+
         if bytes > 0 {
             let last = sequencer.last;
             sequencer.backlog.add_parsed(last, bytes);
@@ -481,6 +498,7 @@ impl IndexShard {
                 {
                     *source = rounded;
                 }
+
                 check_size(source.len() + operation.id.len() + 1024)?;
                 let limits = self.inner.settings.load().document_limits;
                 let parsed = mapping.parse_document_within(&operation.id, source, ParseMode::Strict, limits);
@@ -518,6 +536,7 @@ impl IndexShard {
             let id = operation.id();
             return Err(Error::IllegalState { reason: format!("document [{id}] needs fields that the mapping does not have yet") });
         }
+
         let started = clock::now();
         inner.slow_down(&operations, deadline).await;
 
@@ -537,11 +556,13 @@ impl IndexShard {
                 break batch;
             }
         };
+
         inner.work.times.lock().written = started;
         let is_early = inner.acknowledges_early();
         if inner.log.has_pending() {
             inner.wake_log();
         }
+
         if let Some((seq_no, op_term)) = batch.rests_on {
             let reached = |progress: &Progress| {
                 let written = is_early && progress.written >= seq_no && progress.copied >= seq_no;
@@ -555,6 +576,7 @@ impl IndexShard {
                 *last = seq_no.max(*last);
             }
         }
+
         let took = clock::now().saturating_duration_since(started);
         inner.counters.indexing.add(batch.indexed, if batch.indexed > 0 { took } else { Duration::ZERO });
         inner.counters.delete.add(batch.deleted, if batch.indexed == 0 { took } else { Duration::ZERO });
@@ -576,6 +598,7 @@ impl IndexShard {
             let known = later.iter().filter_map(|&id| sequencer.operation_ids.get(id).map(|known| (id, known.seq_no)));
             known.take(OVERTAKING_READS_MAX).collect()
         };
+
         let inner = Arc::clone(&self.inner);
         let id = operation.id().to_owned();
         blocking::run(move || {
