@@ -30,9 +30,9 @@ use tokio::sync::{Mutex, oneshot};
 /// One message holds about this many bytes of operations.
 const MESSAGE_BYTES: usize = 4 << 20;
 /// The timeout for a replica to find the last shared operation. It may have to read and fsync its translog.
-const MATCH_LIMIT: Duration = Duration::from_secs(10);
+const MATCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for a replica to make a batch of operations durable. It grows if the disk of the primary is slow too.
-const REPLICATE_LIMIT: Duration = Duration::from_secs(3);
+const REPLICATE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long an unresponsive in-sync replica may block a write.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 /// How long a primary just opened from disk waits for its in-sync replicas, if no write arrives. One may have operations that it lacks.
@@ -40,16 +40,16 @@ const RETURN_WAIT: Duration = Duration::from_secs(5);
 /// How long the global checkpoint may be held back for a replica that is being marked in sync.
 const IN_SYNC_WAIT: Duration = Duration::from_millis(500);
 /// The timeout for a replica to refresh to the global checkpoint.
-const SHOW_LIMIT: Duration = Duration::from_secs(60);
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(60);
 /// A replica at most this many operations behind is brought in sync.
-const NEAR: i64 = 10_000;
+const CATCH_UP_LAG_MAX: i64 = 10_000;
 /// How often an idle stream polls for changes that do not wake it, such as a new retention lease.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The heartbeat interval for a replica that is up to date. It is long because there may be thousands of replicas, and fault detection
 /// already watches their nodes.
-const SIGN_OF_LIFE_INTERVAL: Duration = Duration::from_secs(10);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// How often an idle stream polls a pending shard-started report.
-const REPORT_LOOK: Duration = Duration::from_millis(20);
+const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The initial and the maximum backoff before a stream restarts.
 const PAUSE_FIRST: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -65,13 +65,13 @@ pub(crate) type InSyncLocks = BTreeMap<(ShardKey, AllocationId), Weak<Mutex<()>>
 
 /// A running stream.
 pub(crate) struct Handle {
-    purpose: Purpose,
+    identity: StreamIdentity,
     cancelled: CancellationToken,
 }
 
 /// The primary term and history that a stream runs under. A change of either restarts the stream.
 #[derive(Clone, PartialEq, Eq)]
-struct Purpose {
+struct StreamIdentity {
     primary_term: PrimaryTerm,
     /// A replica learns of a fork when the restarted stream matches the translogs again.
     history: HistoryId,
@@ -82,46 +82,56 @@ struct Purpose {
 /// The primary and its term are taken from the cluster state, even if the local copy is not yet active under that term. A follower that is
 /// being promoted first waits for its replicas, and they accept only the new term.
 pub(crate) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, scope: &Scope) {
-    let mut wanted: BTreeMap<(ShardKey, AllocationId), (Purpose, AllocationId, Arc<IndexShard>)> = BTreeMap::new();
+    let mut wanted: BTreeMap<(ShardKey, AllocationId), (StreamIdentity, AllocationId, Arc<IndexShard>)> = BTreeMap::new();
     // The shards whose primary is on this node. Only these may drop a replica based on the cluster state.
     let mut present: BTreeMap<ShardKey, Arc<IndexShard>> = BTreeMap::new();
     for (key, me, session, shard) in active_primaries(indices, state, scope) {
-        let is_it = |copy: &&ShardRouting| copy.is_started() && copy.allocation_id.as_ref() == Some(&me) && copy.session == Some(session);
-        let Some(index) = state.index_by_uuid(&key.0).filter(|_| state.primary(&key.0, key.1).filter(is_it).is_some()) else { continue };
+        let is_this_copy =
+            |copy: &ShardRouting| copy.is_started() && copy.allocation_id.as_ref() == Some(&me) && copy.session == Some(session);
+        let Some(index) = state.index_by_uuid(&key.0) else { continue };
+        if !state.primary(&key.0, key.1).is_some_and(is_this_copy) {
+            continue;
+        }
         let Some(metadata) = index.shards.get(key.1 as usize) else { continue };
+
         let copies = state.copies(&key.0, key.1);
         let assigned = copies.iter().filter(|copy| copy.is_assigned()).filter_map(|copy| copy.allocation_id.clone());
         let mut others: BTreeSet<AllocationId> = assigned.chain(metadata.in_sync.iter().cloned()).collect();
         others.remove(&me);
         end_leases(indices, &shard, &others);
-        let purpose = Purpose { primary_term: metadata.primary_term, history: shard.history().history };
+
+        let identity = StreamIdentity { primary_term: metadata.primary_term, history: shard.history().history };
         present.insert(key.clone(), Arc::clone(&shard));
         for id in others {
-            wanted.insert((key.clone(), id), (purpose.clone(), me.clone(), Arc::clone(&shard)));
+            wanted.insert((key.clone(), id), (identity.clone(), me.clone(), Arc::clone(&shard)));
         }
     }
+
     let mut streams = indices.streams.lock();
     streams.retain(|place, handle| {
         if !scope.has(&place.0.0) {
             return true;
         }
-        let stays = wanted.get(place).is_some_and(|(purpose, ..)| *purpose == handle.purpose);
+        let stays = wanted.get(place).is_some_and(|(identity, ..)| *identity == handle.identity);
         if !stays {
             handle.cancelled.cancel();
             // The cluster state shows the replica as neither in sync nor assigned. Only now may the primary continue without it.
-            if let Some(shard) = present.get(&place.0).filter(|_| !wanted.contains_key(place)) {
+            if let Some(shard) = present.get(&place.0)
+                && !wanted.contains_key(place)
+            {
                 shard.remove_copy(&place.1);
             }
         }
         stays
     });
-    for ((key, id), (purpose, me, shard)) in wanted {
+
+    for ((key, id), (identity, me, shard)) in wanted {
         if streams.contains_key(&(key.clone(), id.clone())) {
             continue;
         }
         let cancelled = CancellationToken::new();
-        let claim = PrimaryClaim { allocation_id: me, primary_term: purpose.primary_term };
-        streams.insert((key.clone(), id.clone()), Handle { purpose, cancelled: cancelled.clone() });
+        let claim = PrimaryClaim { allocation_id: me, primary_term: identity.primary_term };
+        streams.insert((key.clone(), id.clone()), Handle { identity, cancelled: cancelled.clone() });
         let stream = Arc::new(Stream { indices: Arc::clone(indices), key, id, claim, shard, cancelled: cancelled.clone() });
         indices.tasks.spawn("copy-stream", async move {
             tokio::select! {
@@ -157,8 +167,11 @@ fn active_primaries(
 ) -> Vec<(ShardKey, AllocationId, SessionId, Arc<IndexShard>)> {
     let slots = indices.slots.lock();
     let active = scope.slots(&slots).into_iter().filter_map(|(key, slot)| {
-        let (_, role) = slot.active.filter(|_| !slot.leaving)?;
-        role.is_primary().then_some(())?;
+        let (_, role) = slot.active?;
+        if slot.leaving || !role.is_primary() {
+            return None;
+        }
+
         let shard = slot.shard.as_ref()?;
         let cut = state.index_by_uuid(&key.0).and_then(|index| Limits::of(state, index, key.1).pending_cut(shard));
         (cut.is_none() || slot.is_cut_back).then(|| (key.clone(), slot.allocation_id.clone(), slot.session, Arc::clone(shard)))
@@ -182,25 +195,29 @@ impl Stream {
         let mut silent_since: Option<Instant> = None;
         let mut was_heard = false;
         loop {
-            let mut spoke = false;
-            let error = match self.stream_operations(&mut spoke).await {
+            let mut has_responded = false;
+            let error = match self.stream_operations(&mut has_responded).await {
                 Ok(()) => return,
                 Err(error) => error,
             };
-            if spoke {
+
+            if has_responded {
                 backoff.reset();
                 silent_since = None;
                 was_heard = true;
             }
             log::debug!(shard = %self.shard.shard_id(), copy = %self.id, %error, "the stream to a copy has ended");
             let since = *silent_since.get_or_insert_with(clock::now);
+
             // Waits on a failed or closed shard return at once, so retrying would busy-loop, even during shutdown.
             if self.shard.failure().is_some() || self.shard.is_closed() {
                 return;
             }
-            if self.has_more(&error) && self.fail_primary(&error).await {
+
+            if self.replica_is_ahead(&error) && self.fail_primary(&error).await {
                 return;
             }
+
             let is_lost = self.is_lost(&error, since, was_heard);
             planted!(CopyLetGoUnasked, {
                 if is_lost {
@@ -210,20 +227,21 @@ impl Stream {
             if is_lost && self.fail(&error).await {
                 return;
             }
+
             self.pause(backoff.step()).await;
         }
     }
 
     /// Returns whether this primary's disk has lost operations: the replica has everything that is committed here, plus operations that may
     /// have been acknowledged and that the primary lacks.
-    fn has_more(&self, error: &Error) -> bool {
+    fn replica_is_ahead(&self, error: &Error) -> bool {
         let Error::HistoryMismatch { seq_no, .. } = error else { return false };
-        self.may_take_over() && self.shard.confirmed_checkpoint().0 <= *seq_no
+        self.may_replace_primary() && self.shard.confirmed_checkpoint().0 <= *seq_no
     }
 
     /// Returns whether the replica is in sync and may replace this primary. False during a delta resync from the leader, which discards the
     /// replicas' state on purpose.
-    fn may_take_over(&self) -> bool {
+    fn may_replace_primary(&self) -> bool {
         let state = self.indices.cluster.state();
         let Some(index) = state.index_by_uuid(&self.key.0) else { return false };
         let delta = state.replications.get(&index.name).and_then(|entry| entry.deltas.get(&self.key.1)?.wanted());
@@ -250,14 +268,15 @@ impl Stream {
         if matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::Corrupt { .. }) {
             return true;
         }
+
         let history = self.shard.history();
-        let in_the_way = self.shard.copies_in_sync().contains(&self.id) && self.shard.confirmed_checkpoint() < history.max_seq_no;
+        let blocks_writes = self.shard.copies_in_sync().contains(&self.id) && self.shard.confirmed_checkpoint() < history.max_seq_no;
         let patience = match self.shard.recovered_max_seq_no().filter(|_| !was_heard) {
             Some(began) if began >= history.max_seq_no => RETURN_WAIT,
             None if self.routing().is_none() => Duration::ZERO,
             _ => SILENCE_MAX + self.indices.cluster.slow_disk_allowance(),
         };
-        in_the_way && clock::now().saturating_duration_since(silent_since) >= patience
+        blocks_writes && clock::now().saturating_duration_since(silent_since) >= patience
     }
 
     /// Waits for the backoff, or until a change that makes a retry worthwhile.
@@ -299,17 +318,19 @@ impl Stream {
     }
 
     /// Streams operations to the replica until an error occurs or the primary is closed.
-    async fn stream_operations(self: &Arc<Self>, spoke: &mut bool) -> Result<()> {
+    async fn stream_operations(self: &Arc<Self>, has_responded: &mut bool) -> Result<()> {
+        // The stream begins after the last operation that both translogs share. The replica truncates whatever it has above that.
         let calls = self.calls()?;
         let history = self.shard.history();
         let lineage = to_bytes(&history.lineage)?;
-        let recovered_max_seq_no = self.shard.recovered_max_seq_no().filter(|_| self.may_take_over()).map(|began| began.0);
+        let recovered_max_seq_no = self.shard.recovered_max_seq_no().filter(|_| self.may_replace_primary()).map(|began| began.0);
         let request = wire::MatchRequest { copy: Some(self.copy_ref()), lineage, end: history.max_seq_no.0, recovered_max_seq_no };
-        let matched = self.while_routed(Box::pin(calls.r#match(request, MATCH_LIMIT))).await?;
+        let matched = self.while_routed(Box::pin(calls.r#match(request, MATCH_TIMEOUT))).await?;
         let session = SessionId(matched.session);
         let mut sent = SeqNo(matched.last);
         self.shard.track_copy(&self.id, sent);
         self.shard.update_copy_checkpoint(&self.id, sent);
+
         let mut known_global = SeqNo::NONE;
         let mut known_leases = None;
         let mut reported = false;
@@ -320,7 +341,7 @@ impl Stream {
         loop {
             let limit = match (first, &report) {
                 (true, _) => Duration::ZERO,
-                (false, Some(_)) => REPORT_LOOK,
+                (false, Some(_)) => REPORT_POLL_INTERVAL,
                 (false, None) => IDLE_INTERVAL,
             };
             let (end, global) = self.shard.wait_for_operations_or_checkpoint(sent, known_global, limit).await;
@@ -331,14 +352,18 @@ impl Stream {
                 return Ok(());
             }
             first = false;
+
             // A replica that was cancelled, or whose node has returned, initializes again under the same allocation id.
             reported = reported && !self.routing().is_some_and(|copy| copy.is_assigned() && !copy.is_started());
+
+            // A started replica that is up to date gets only heartbeats.
             let leases_version = self.shard.leases_version();
             let nothing_new = end <= sent && global <= known_global && known_leases == Some(leases_version);
-            let asked_lately = complete.is_some_and(|at| clock::now().saturating_duration_since(at) < SIGN_OF_LIFE_INTERVAL);
-            if reported && nothing_new && asked_lately {
+            let confirmed_recently = complete.is_some_and(|at| clock::now().saturating_duration_since(at) < HEARTBEAT_INTERVAL);
+            if reported && nothing_new && confirmed_recently {
                 continue;
             }
+
             let operations = if end > sent { self.shard.operations_for_copy(sent.next(), MESSAGE_BYTES).await? } else { Vec::new() };
             let last = operations.last().map_or(sent, |operation| operation.seq_no);
             let mut has_leases = known_leases == Some(leases_version);
@@ -354,17 +379,23 @@ impl Stream {
                 global_checkpoint: global.0,
                 leases,
             };
-            let answer =
-                self.while_routed(Box::pin(calls.replicate(request, REPLICATE_LIMIT + self.indices.cluster.slow_disk_allowance()))).await?;
-            *spoke = true;
-            (sent, known_global, known_leases) = (last, global, Some(leases_version));
+            let timeout = REPLICATE_TIMEOUT + self.indices.cluster.slow_disk_allowance();
+            let answer = self.while_routed(Box::pin(calls.replicate(request, timeout))).await?;
+            *has_responded = true;
+            sent = last;
+            known_global = global;
+            known_leases = Some(leases_version);
+
             self.shard.update_copy_checkpoint(&self.id, SeqNo(answer.local_checkpoint));
             complete = (answer.local_checkpoint >= sent.0).then(clock::now);
+
             if let Some(outcome) = report.as_mut().and_then(|report| report.try_recv().ok()) {
-                (report, reported) = (None, outcome?);
+                report = None;
+                reported = outcome?;
             }
-            if !reported && report.is_none() && self.shard.history().max_seq_no.0 - sent.0 <= NEAR {
-                // An activation of the primary forgets the copies that are not in sync, and only a tracked copy can become so.
+            if !reported && report.is_none() && self.shard.history().max_seq_no.0 - sent.0 <= CATCH_UP_LAG_MAX {
+                // Activating the primary drops the copies that are not in sync from its tracker, and only a tracked copy can be brought in
+                // sync.
                 self.shard.track_copy(&self.id, SeqNo(answer.local_checkpoint));
                 report = Some(self.report_meanwhile(session));
             }
@@ -373,13 +404,13 @@ impl Stream {
 
     /// Runs `report` in a separate task, because the stream must keep running for it to finish.
     fn report_meanwhile(self: &Arc<Self>, session: SessionId) -> oneshot::Receiver<Result<bool>> {
-        let (tell, told) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let stream = Arc::clone(self);
         self.indices.tasks.spawn("copy-report", async move {
             // The receiver is gone if the stream has ended.
-            let _ = tell.send(stream.report(session).await);
+            let _ = sender.send(stream.report(session).await);
         });
-        told
+        receiver
     }
 
     /// Brings a nearly caught-up replica in sync and reports it as started. Returns false if this must be retried.
@@ -388,8 +419,10 @@ impl Stream {
         if routing.is_started() && routing.session == Some(session) {
             return Ok(true);
         }
+
         // Do the slow first refresh before the replica is in sync and can block writes.
         let shown = self.refresh_replica(SeqNo::NONE).await?;
+
         // The mark of another report is provisional until its `bring_in_sync` returns, so this one must not rely on it earlier.
         let turn = self.in_sync_lock().lock_owned().await;
         if self.cancelled.is_cancelled() {
@@ -401,8 +434,10 @@ impl Stream {
             return Ok(false);
         }
         drop(turn);
+
         // The replica is now in sync, so all later refreshes include it.
         self.refresh_replica(shown).await?;
+
         let started = ShardStarted {
             uuid: self.key.0.clone(),
             shard: self.key.1,
@@ -459,7 +494,7 @@ impl Stream {
             let request =
                 wire::RefreshRequest { index_uuid: self.key.0.to_string(), shard: self.key.1, at_least: committed.0, wait: false };
             let calls = self.calls()?;
-            self.while_routed(Box::pin(calls.refresh(request, SHOW_LIMIT))).await?;
+            self.while_routed(Box::pin(calls.refresh(request, REFRESH_TIMEOUT))).await?;
         }
         Ok(committed)
     }
@@ -480,6 +515,7 @@ impl Stream {
         } else {
             log::info!(shard = %self.shard.shard_id(), copy = %self.id, "continuing without a shard copy that was removed");
         }
+
         let failed = ShardFailed {
             uuid: self.key.0.clone(),
             shard: self.key.1,
@@ -520,12 +556,16 @@ pub async fn match_copy(indices: &IndicesService, _context: &Context, request: w
     let (shard, session) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
     let lineage = serde_json::from_slice(&request.lineage)
         .map_err(|error| Error::illegal_argument(format!("the lineage of a primary cannot be read: {error}")))?;
+
     shard.activate_replica(primary_term).await?;
     indices.note_replica(&key, &id, primary_term);
+
+    // This check must precede the match, which would truncate the acknowledged operations that the primary has lost.
     if let Some(began) = request.recovered_max_seq_no.filter(|began| shard.has_more_than(primary_term, &lineage, SeqNo(*began))) {
         let detail = format!("this copy goes up to [{}], the log of the primary to [{began}]", shard.history().max_seq_no);
         return Err(Error::HistoryMismatch { seq_no: began, detail });
     }
+
     let last = shard.match_log(primary_term, &lineage, SeqNo(request.end)).await?;
     if shard.ceiling().is_some() {
         // The copy may just have learned of its promotion, which lifts the ceiling.
@@ -546,6 +586,7 @@ pub async fn append_to_copy(
 ) -> Result<wire::ReplicateResponse> {
     let (key, id, primary_term) = read_ref(request.copy)?;
     let (shard, _) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
+
     let mapping_version = request.operations.iter().map(|operation| operation.mapping_version).max();
     if let Some(version) = mapping_version.filter(|version| *version > shard.mapping().version && shard.ceiling().is_none()) {
         // The mapping update was committed before the primary wrote the operation, so it will reach this node, unless a delay has begun.
@@ -556,13 +597,16 @@ pub async fn append_to_copy(
         let mapping = indices.cluster.wait_for(context, newer).await;
         shard.set_mapping(mapping.ok_or_else(|| Error::ShardNotReady { reason: format!("mapping version [{version}] has not arrived") })?);
     }
+
     let count = request.operations.len() as u64;
     let operations = request.operations.into_iter().map(super::history::operations::from_wire).collect();
-    let (previous, global) = (SeqNo(request.previous), SeqNo(request.global_checkpoint));
+    let previous = SeqNo(request.previous);
+    let global = SeqNo(request.global_checkpoint);
     let progress = shard.append_as_replica(primary_term, previous, operations, global, context.deadline).await?;
     if count > 0 && routing_of(&indices.cluster.state(), &key, &id).is_some_and(|copy| !copy.is_started()) {
         indices.note_recovered(&key, count);
     }
+
     // Replace the retention leases only now that the append has verified the sender's primary term.
     if let Some(leases) = &request.leases {
         let leases: Vec<RetentionLease> = serde_json::from_slice(leases)

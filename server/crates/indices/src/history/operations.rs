@@ -38,8 +38,10 @@ async fn serve(
         let relayed = wire::ReadOperationsRequest { relayed: true, ..request };
         return calls.read_operations(relayed, context.remaining()).await;
     }
+
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
     check_position(&shard, &request)?;
+
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WAIT_MAX);
     let checkpoint = if suspends_async_durability(context, &request) {
         tokio::select! {
@@ -50,6 +52,7 @@ async fn serve(
     } else {
         shard.history().global_checkpoint
     };
+
     // An index that was deleted meanwhile is reported as such. The shard only knows that it was closed.
     let shard = active_shard(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
     batch(services, context, &shard, &request, checkpoint).await
@@ -90,7 +93,8 @@ pub(super) async fn batch(
     request: &wire::ReadOperationsRequest,
     checkpoint: SeqNo,
 ) -> Result<wire::ReadOperationsResponse> {
-    let (from, began) = (SeqNo(request.from_seq_no), clock::now());
+    let from = SeqNo(request.from_seq_no);
+    let began = clock::now();
     let mut operations = if checkpoint >= from && request.bytes_max > 0 {
         // Reads by replicas in this cluster do not queue behind followers.
         let _turn = match context.subject {
@@ -101,33 +105,43 @@ pub(super) async fn batch(
     } else {
         Vec::new()
     };
+
     // Operations written since the shard forked to another history must not reach a follower of the old one.
     check_position(shard, request)?;
     if request.operations_max > 0 {
         operations.truncate(request.operations_max as usize);
     }
     let is_all = operations.last().map_or(from > checkpoint, |last| last.seq_no >= checkpoint);
+
     let operations: Vec<wire::Operation> = operations.into_iter().map(to_wire).collect();
     let bytes = bytes_of(&operations);
     let key = shard_key(request.shard.as_ref());
     if request.bytes_max > 0 {
         services.indices.leader_reads().count(&key, operations.len() as u64, bytes, clock::now().saturating_duration_since(began));
     }
+
     let behind = if is_all {
         bytes
     } else {
         let stats = shard.stats();
         bytes_behind(from, checkpoint, stats.history_operations, stats.history_bytes)
     };
+
     // Read the state after the operations, so that it includes every mapping that they need.
     let state = services.cluster.state();
     let index = state.index_by_uuid(&key.0);
-    // The member of a group does not fetch its mapping itself, so only this tells it why it cannot go on.
+    // A follower in a group does not fetch its mapping itself, so only this error tells it why it cannot continue.
     if let Some(index) = index.filter(|index| is_for_follower(context, request) && index.mapping.version > request.mapping_version) {
         index.check_follower_level(request.feature_level)?;
     }
-    // The sync of early writes may have ended since `checkpoint` was read.
-    let acknowledged = || shard.acknowledged_unsynced().unwrap_or_else(|| shard.history().global_checkpoint);
+
+    // Writes that were acknowledged under `async` durability may have been synced since `checkpoint` was read.
+    let acknowledged = if request.bytes_max == 0 {
+        Some(shard.acknowledged_unsynced().unwrap_or_else(|| shard.history().global_checkpoint))
+    } else {
+        None
+    };
+
     Ok(wire::ReadOperationsResponse {
         operations,
         global_checkpoint: checkpoint.0,
@@ -137,7 +151,7 @@ pub(super) async fn batch(
         history_id: request.history_id.clone(),
         bytes_behind: behind,
         incarnation: state.incarnations.current().id,
-        acknowledged: (request.bytes_max == 0).then(acknowledged).filter(|seq_no| *seq_no > checkpoint).map(|seq_no| seq_no.0),
+        acknowledged: acknowledged.filter(|seq_no| *seq_no > checkpoint).map(|seq_no| seq_no.0),
         ..wire::ReadOperationsResponse::default()
     })
 }
@@ -186,6 +200,7 @@ fn check_match(
     if here.history != *history {
         return Err(mismatch(before, format!("the leader is in history [{}], the follower in [{history}]", here.history)));
     }
+
     if before > here.global_checkpoint {
         // A restarted primary has all that earlier ones committed, but its global checkpoint is stale until its in-sync copies answer.
         let is_inherited = previous.is_some() && previous != primary_term && previous == here.lineage.op_term_at(before);
@@ -194,6 +209,7 @@ fn check_match(
         }
         return Err(mismatch(before, format!("the leader has [{}] at most: {OLDER}", here.global_checkpoint)));
     }
+
     match (previous, here.lineage.op_term_at(before)) {
         (Some(theirs), Some(ours)) if theirs != ours => {
             Err(mismatch(before, format!("it was written under term [{ours}] on the leader and [{theirs}] on the follower: {OLDER}")))

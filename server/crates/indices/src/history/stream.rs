@@ -33,7 +33,7 @@ pub const QUIET_MAX: Duration = Duration::from_secs(120);
 /// unread data would stall the other calls on the connection.
 pub const QUEUE_MAX: usize = 2 * BATCHES_MAX;
 /// How long the first message, and the opening of a relayed stream, may take.
-const OPEN_LIMIT: Duration = Duration::from_secs(10);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// While a batch is in flight, the next one collects operations for this long if writes wait for the follower.
 const PACE_AWAITED: Duration = Duration::from_millis(1);
 /// The same interval if writes do not wait. Fewer, larger batches cost both sides less.
@@ -60,7 +60,7 @@ pub fn open(
             biased;
             () = stopping.cancelled() => Err(Error::ShardNotReady { reason: "the node is stopping".into() }),
             () = responses.closed() => Ok(()),
-            // A replica may have replaced this primary. The follower opens the stream anew, at another node if it has turned to one.
+            // A replica may have replaced this primary. The follower reopens the stream, at another node if it has switched to one.
             () = owned.cluster.until_long_out_of_touch() => Ok(()),
             // A node with a stalled disk never learns that a replica has replaced its primary, and would go on reporting that nothing is new.
             outcome = owned.cluster.as_gateway(serve(&owned, &context, connection, requests, &responses)) => outcome,
@@ -81,27 +81,32 @@ async fn serve(
     mut requests: Requests,
     responses: &Responses,
 ) -> Result<()> {
-    let first = clock::timeout(OPEN_LIMIT, requests.next()).await;
+    let first = clock::timeout(OPEN_TIMEOUT, requests.next()).await;
     let first = first.ok_or_else(|| Error::Timeout { reason: "the follower did not say where to begin".into() })?.unwrap_or_default();
     let begin = first.begin.clone().unwrap_or_default();
+
     let calls = elsewhere(services, context, begin.shard.as_ref(), Need::Permission(CHANGES))?;
     let follower = follower_of(context, first.follower.clone().unwrap_or_default())?;
     services.indices.follower_levels().record(context, begin.feature_level);
     let outlet = Outlet { services, context, shard: begin.shard.clone(), responses };
+
     if let Some(calls) = calls {
         let FollowerIndex { cluster_uuid, cluster_name, index, index_uuid } = follower;
         let follower = Some(wire::FollowerRef { index, index_uuid, cluster_uuid, cluster_name, connection });
         let begin = Some(wire::ReadOperationsRequest { relayed: true, ..begin });
         return relay(&outlet, &calls, wire::FollowRequest { begin, follower, ..first }, requests).await;
     }
+
     let shard = shard_of(services, context, begin.shard.as_ref()).await?;
-    let (index, incarnation) = (shard.shard_id().index_uuid.clone(), first.incarnation);
+    let index = shard.shard_id().index_uuid.clone();
+    let incarnation = first.incarnation;
     services.cluster.wait_until_counted(context, &|state| counts(state, &index, &follower, incarnation)).await?;
     // Looked up before the check, so that the confirmations can never go to a later history than the one that was checked.
     let followers = services.confirmations.of(&shard);
     check_position(&shard, &begin)?;
     let sent = AtomicI64::new(begin.from_seq_no - 1);
     let stream = Stream { outlet, shard, followers, follower, incarnation, sent, credit: watch::channel(Credit::of(&first)).0 };
+
     let before_relay = first.follower.as_ref().filter(|_| begin.relayed).map(|follower| follower.connection);
     let heartbeat = services.confirmations.heartbeats.of(Route { connection, before_relay });
     let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?, heartbeat)?;
@@ -113,7 +118,7 @@ async fn serve(
     }
 }
 
-/// Whether the confirmations of this incarnation of a follower count. Those of a clone must not stand in for its original's.
+/// Whether the confirmations of this incarnation of a follower count. Those of a clone must not be taken for those of the original.
 fn counts(state: &ClusterState, index: &IndexUuid, follower: &FollowerIndex, incarnation: u64) -> bool {
     state.leads.groups.is_empty()
         || state.index_by_uuid(index).is_none_or(|index| state.counts_confirmations(&index.name, &follower.cluster_uuid, incarnation))
@@ -153,7 +158,7 @@ async fn relay(outlet: &Outlet<'_>, calls: &HistoryCalls, first: wire::FollowReq
     // The connection polls the request stream, and must drop it when this function returns.
     let (_relaying, ended) = oneshot::channel::<()>();
     let requests = futures::stream::iter([first]).chain(requests).take_until(ended).boxed();
-    let mut responses = calls.follow_operations(requests, OPEN_LIMIT).await.map_err(relay_failure)?;
+    let mut responses = calls.follow_operations(requests, OPEN_TIMEOUT).await.map_err(relay_failure)?;
     while let Some(response) = responses.next().await {
         outlet.send(response.map_err(relay_failure)?).await?;
     }
@@ -210,31 +215,42 @@ impl Stream<'_> {
     /// Sends operations and metadata changes. `position` tracks the request that a polling follower would send next.
     async fn send(&self, connection: &Connection, mut position: wire::ReadOperationsRequest, accepts_silence: bool) -> Result<()> {
         let Outlet { services, context, .. } = self.outlet;
-        let (mut states, mut credit, mut window) = (services.cluster.watch(), self.credit.subscribe(), Window::default());
-        let (mut told, mut last_sent) = (None, clock::now());
+        let mut states = services.cluster.watch();
+        let mut credit = self.credit.subscribe();
+        let mut window = Window::default();
+        let mut sent_sync_state = None;
+        let mut last_sent = clock::now();
         // The lease may have been removed between the follower's renewal and this stream.
-        let (mut member, mut is_prompted) = (None::<Member>, !leases::is_held(&self.shard, &self.follower.index_uuid));
+        let mut member = None::<Member>;
+        let mut is_prompted = !leases::is_held(&self.shard, &self.follower.index_uuid);
         let mut idle_max = Duration::from_millis(u64::from(position.wait_millis)).min(IDLE_MAX);
+
         loop {
             let state = states.borrow_and_update().clone();
             if !self.is_current(&state)? || !self.counts(&state) {
                 return Ok(());
             }
-            let part = state.synchronous.part_of(&self.shard.shard_id().index_uuid, &self.follower).map(part_to_wire);
-            if part.is_some() != member.is_some() {
-                member = part.is_some().then(|| connection.heartbeat.join(&connection.prompt));
+
+            let sync_state = state.synchronous.part_of(&self.shard.shard_id().index_uuid, &self.follower).map(part_to_wire);
+            if sync_state.is_some() != member.is_some() {
+                member = sync_state.is_some().then(|| connection.heartbeat.join(&connection.prompt));
             }
+
             let room = window.room(*credit.borrow_and_update());
-            let (from, checkpoint) = (SeqNo(position.from_seq_no), self.shard.history().global_checkpoint);
+            let from = SeqNo(position.from_seq_no);
+            let checkpoint = self.shard.history().global_checkpoint;
             let quiet = clock::now().saturating_duration_since(last_sent);
             let is_ready = room.is_some() && checkpoint >= from;
+
+            // Prompts and changes of metadata or sync state go out at once. Operations are paced only while an earlier batch is in flight.
             let patience = match is_ready {
-                _ if is_prompted || part != told || has_metadata_changed(&state, &position) => Duration::ZERO,
+                _ if is_prompted || sync_state != sent_sync_state || has_metadata_changed(&state, &position) => Duration::ZERO,
                 true if window.is_empty() => Duration::ZERO,
-                true if part.is_some() || self.followers.stats().waiting > 0 => PACE_AWAITED,
+                true if sync_state.is_some() || self.followers.stats().waiting > 0 => PACE_AWAITED,
                 true => PACE,
                 false => idle_max,
             };
+
             if quiet < patience {
                 tokio::select! {
                     biased;
@@ -246,27 +262,36 @@ impl Stream<'_> {
                 }
                 continue;
             }
+
             (position.bytes_max, position.operations_max) = room.unwrap_or_default();
             let mut response = batch(services, context, &self.shard, &position, checkpoint).await?;
             if let Some(last) = response.operations.last() {
                 window.sent(last.seq_no, bytes_of(&response.operations), response.operations.len());
-                (position.from_seq_no, position.previous_op_term) = (last.seq_no + 1, Some(last.op_term));
+                position.from_seq_no = last.seq_no + 1;
+                position.previous_op_term = Some(last.op_term);
                 self.sent.store(last.seq_no, Ordering::Relaxed);
                 if position.accepts_packed_vectors {
                     packed_vectors::pack(&state, position.shard.as_ref(), operation_sources(&mut response)).await?;
                 }
             }
+
             position.mapping_version = response.mapping_version;
             position.settings_version = position.settings_version.map(|_| response.settings_version);
             position.aliases_version = position.aliases_version.map(|_| response.aliases_version);
-            let is_idle = quiet >= IDLE_MAX && response.operations.is_empty() && part.is_none();
+
+            let is_idle = quiet >= IDLE_MAX && response.operations.is_empty() && sync_state.is_none();
             let omit_heartbeats = member.as_ref().is_some_and(|member| !member.is_carrier());
             let lease_is_fresh = response.operations.is_empty() && leases::is_fresh(&state, &self.shard, &self.follower.index_uuid, from);
-            self.outlet.send(wire::ReadOperationsResponse { synchronous: part, omit_heartbeats, lease_is_fresh, ..response }).await?;
+            self.outlet.send(wire::ReadOperationsResponse { synchronous: sync_state, omit_heartbeats, lease_is_fresh, ..response }).await?;
+
+            // Ending an idle asynchronous stream lets other followers use the connection. The follower reopens it.
             if is_idle {
                 return Ok(());
             }
-            (told, last_sent, is_prompted) = (part, clock::now(), false);
+
+            sent_sync_state = sync_state;
+            last_sent = clock::now();
+            is_prompted = false;
             let is_quiet = accepts_silence && omit_heartbeats && leases::fresh_for(&state, &self.shard) >= QUIET_MAX;
             idle_max = if is_quiet { QUIET_MAX } else { IDLE_MAX };
             if member.is_some() {
@@ -291,17 +316,17 @@ impl Stream<'_> {
     }
 }
 
-/// The states of a part by their numbers on the wire.
+/// The sync states, by their numbers on the wire.
 const STATES: [PartState; 4] = [PartState::Joining, PartState::Awaited, PartState::Complete, PartState::Alone];
 
 /// Converts the synchronous state of a follower to its wire message.
-pub fn part_to_wire(part: &FollowerPart) -> wire::SynchronousPart {
-    let state = (0..).zip(STATES).find(|(_, state)| *state == part.state).map_or(0, |(number, _)| number);
-    wire::SynchronousPart { state, since_millis: part.since_millis }
+pub fn part_to_wire(sync_state: &FollowerPart) -> wire::SynchronousPart {
+    let state = (0..).zip(STATES).find(|(_, state)| *state == sync_state.state).map_or(0, |(number, _)| number);
+    wire::SynchronousPart { state, since_millis: sync_state.since_millis }
 }
 
 /// Parses the synchronous state from its wire message. An unknown state from a later release is treated as one in which writes wait.
-pub fn part_from_wire(part: wire::SynchronousPart) -> NotedPart {
-    let state = STATES.get(part.state as usize).copied().unwrap_or(PartState::Awaited);
-    NotedPart::new(state, part.since_millis)
+pub fn part_from_wire(sync_state: wire::SynchronousPart) -> NotedPart {
+    let state = STATES.get(sync_state.state as usize).copied().unwrap_or(PartState::Awaited);
+    NotedPart::new(state, sync_state.since_millis)
 }
