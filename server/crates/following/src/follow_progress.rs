@@ -25,6 +25,8 @@ pub struct FollowProgress {
 pub struct Progress {
     /// The leader's last reported global checkpoint.
     pub(crate) leader_checkpoint: Option<SeqNo>,
+    /// When that checkpoint was first reported.
+    checkpoint_heard: Option<Instant>,
     /// When the follower fell behind; `None` while it is caught up.
     pub(crate) behind_since: Option<Instant>,
     /// Operations received.
@@ -56,9 +58,10 @@ impl Progress {
         since.map_or(0.0, |since| clock::now().saturating_duration_since(since).as_secs_f64())
     }
 
-    /// Returns the time since the last response. No write that the stream has not heard of is older.
-    pub(crate) fn seconds_since_answer(&self) -> f64 {
-        self.answered.map_or(0.0, |answered| clock::now().saturating_duration_since(answered).as_secs_f64())
+    /// Returns the greatest age of a write that the stream has not heard of. A response without a new checkpoint is no evidence, because a
+    /// deposed primary keeps answering while its successor takes writes.
+    pub(crate) fn seconds_since_new_checkpoint(&self) -> f64 {
+        self.checkpoint_heard.map_or(0.0, |heard| clock::now().saturating_duration_since(heard).as_secs_f64())
     }
 }
 
@@ -96,7 +99,9 @@ impl FollowProgress {
     /// Records the leader's checkpoint and whether the follower is behind it.
     pub fn note(&self, leader: SeqNo, follower: SeqNo) {
         let mut inner = self.inner.lock();
-        inner.leader_checkpoint = Some(leader);
+        if inner.leader_checkpoint.replace(leader) != Some(leader) {
+            inner.checkpoint_heard = Some(clock::now());
+        }
         if follower >= leader {
             inner.behind_since = None;
         } else if inner.behind_since.is_none() {
@@ -183,6 +188,19 @@ mod tests {
         assert_eq!((progress.get().behind_since, progress.get().silent_since), (answered, None));
         progress.note(SeqNo(9), SeqNo(9));
         assert_eq!(progress.get().seconds_behind(), 0.0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn answers_of_a_deposed_primary_do_not_shorten_the_time_of_a_loss() {
+        let progress = FollowProgress::default();
+        for _ in 0..4 {
+            progress.note(SeqNo(3), SeqNo(3));
+            progress.note_answer(0);
+            clock::sleep(Duration::from_secs(1)).await;
+        }
+        assert!(progress.get().seconds_since_new_checkpoint() >= 4.0);
+        progress.note(SeqNo(4), SeqNo(3));
+        assert!(progress.get().seconds_since_new_checkpoint() < 1.0);
     }
 
     #[tokio::test]

@@ -14,7 +14,7 @@ use tandem_state::{ClusterState, CopyState, IndexMetadata};
 
 /// The number of indices whose status is collected concurrently.
 const INDICES_AT_ONCE: usize = 256;
-/// A stream that has not heard of an operation this long after its leader has named it may have been stuck since its last response.
+/// A stream that has not heard of an operation this long after its leader has named it may have been stuck since its last news.
 const STREAM_DELAY_MAX: Duration = Duration::from_millis(500);
 const STREAM_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -205,7 +205,7 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
             0 if response.is_some() => Lag::default(),
             0 => Lag { seconds: known.seconds_behind(), ..Lag::default() },
             _ if is_stream_current => Lag { operations, bytes, seconds: known.seconds_behind() },
-            _ => Lag { operations, bytes, seconds: known.seconds_behind().max(known.seconds_since_answer()) },
+            _ => Lag { operations, bytes, seconds: known.seconds_behind().max(known.seconds_since_new_checkpoint()) },
         };
         let (failure, failed_millis) = progress.failure().unzip();
         let leader = LeaderContact { is_reachable: response.is_some(), answered_millis: known.answered_millis, failure, failed_millis };
