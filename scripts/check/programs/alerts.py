@@ -151,7 +151,7 @@ def check(place: Workplace) -> None:
     start_prometheus(place, sites)
     await_calm(webhook, "the pair is protected")
 
-    east_is_lost = {("TandemNodeDown", job(east)), ("TandemPairUnprotected", job(west)), ("TandemFollowerNotSynchronous", job(west))}
+    east_is_lost = {("TandemNodeDown", job(east)), ("TandemPairUnprotected", job(west))}
     with east.silent():
         sites.await_takeover()
         west.call("PUT", "/orders/_doc/2", {"total": 2})

@@ -14,6 +14,40 @@ tests:
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="TandemLeaderUnreachable"}', value: 1}
+  - name: a lost region pages once at the other, and warns once of its own nodes, whether or not the standby has taken over
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tandem-east",instance="a"}', values: 1 0x20}
+      - {series: 'up{job="tandem-east",instance="b"}', values: 1 0x20}
+      - {series: 'tandem_protection_state{job="tandem-west",state="unprotected"}', values: 0 1x20}
+      - {series: 'tandem_replication_synchronous_state{job="tandem-west",index="x",follower_cluster="east",state="complete"}', values: 1 0x20}
+      - {series: 'tandem_replication_synchronous_state{job="tandem-west",index="y",follower_cluster="east",state="complete"}', values: 1 0x20}
+      - {series: 'tandem_protection_state{job="tandem-south",state="unprotected"}', values: 0 1x20}
+      - {series: 'tandem_replication_leader_reachable{job="tandem-south",index="x",leader_alias="north"}', values: 1 0x20}
+      - {series: 'tandem_replication_lag_seconds{job="tandem-south",index="x"}', values: 0+60x20}
+      - {series: 'tandem_replication_lag_seconds{job="tandem-south",index="y"}', values: 0+60x20}
+      - {series: 'tandem_replication_moment_age_seconds{job="tandem-south",group="standby"}', values: 0+60x20}
+      - {series: 'tandem_replication_ready{job="tandem-south",group="standby"}', values: 1 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="TandemNodeDown",job="tandem-east"}', value: 1}
+          - {labels: '{alertname="TandemPairUnprotected",job="tandem-west"}', value: 1}
+          - {labels: '{alertname="TandemLeaderUnreachable",job="tandem-south"}', value: 1}
+  - name: followers outside a pair raise one alert for all their indices, and a single node its own
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tandem-east",instance="a"}', values: 1 0x20}
+      - {series: 'up{job="tandem-east",instance="b"}', values: 1x21}
+      - {series: 'tandem_replication_synchronous_state{job="tandem-east",index="x",follower_cluster="west",state="complete"}', values: 1 0x20}
+      - {series: 'tandem_replication_synchronous_state{job="tandem-east",index="y",follower_cluster="west",state="complete"}', values: 1 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="TandemNodeDown",instance="a"}', value: 1}
+          - {labels: '{alertname="TandemFollowerNotSynchronous"}', value: 1}
   - name: two leaders raise an alert at once
     interval: 1m
     input_series:

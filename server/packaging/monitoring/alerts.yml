@@ -1,14 +1,18 @@
 # Prometheus rules for the series at /_prometheus/metrics. Every node reports its whole cluster, so the rules take the maximum or minimum
 # over the nodes of a job: scrape each cluster as a job of its own, with a name that begins with `tandem`.
+#
+# A lost region pages once. No rule has a series for each index, and while the alert of a pair or of a silent leader covers a cluster, the
+# rules for the effects on its replication stay quiet.
 groups:
   - name: tandem
     rules:
       - alert: TandemNodeDown
-        expr: up{job=~"tandem.*"} == 0
+        # A cluster of which no node answers has one alert, without an instance.
+        expr: (up{job=~"tandem.*"} == 0 and on (job) up == 1) or max by (job) (up{job=~"tandem.*"}) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer."
+          summary: "{{ with $labels.instance }}{{ . }} of {{ end }}{{ $labels.job }} does not answer."
           action: Run `tandem doctor` against another node.
       - alert: TandemNoClusterManager
         expr: max by (job) (tandem_cluster_has_manager) == 0
@@ -150,11 +154,13 @@ groups:
           summary: "The archive of {{ $labels.job }} has missed its checks."
           action: "Run `tandem archive check`."
       - alert: TandemReplicationStopped
-        expr: max by (job, index, state) (tandem_replication_follower_index_state{state=~"paused|failed"}) == 1
+        expr: >-
+          count by (job, state) (max by (job, index, state) (tandem_replication_follower_index_state{state=~"paused|failed"}) == 1)
+          unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The replication of {{ $labels.index }} in {{ $labels.job }} is {{ $labels.state }}."
+          summary: "Follower indices of {{ $labels.job }} are {{ $labels.state }}: {{ $value }}."
           action: "`tandem replication status` gives the reason. Resume before the retention lease expires."
       - alert: TandemLeaderUnreachable
         expr: min by (job, leader_alias) (tandem_replication_leader_reachable) == 0
@@ -162,21 +168,25 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} cannot reach its leader {{ $labels.leader_alias }}."
-          action: "If the leader is lost, `tandem replication promote --all --dry-run` shows what a promotion would lose."
+          action: "In a pair, `tandem dr status` says what to do. Otherwise `tandem replication promote --all --dry-run` shows the loss."
       - alert: TandemReplicationLag
-        expr: max by (job, index) (tandem_replication_lag_seconds) > 60
+        expr: >-
+          max by (job) (tandem_replication_lag_seconds) > 60
+          unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
+          unless on (job) tandem_replication_leader_reachable == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.index }} in {{ $labels.job }} is {{ $value | humanizeDuration }} behind its leader."
-          action: Check the link and the follower's disks. Set the threshold to the loss that you can afford.
+          summary: "An index in {{ $labels.job }} is {{ $value | humanizeDuration }} behind its leader."
+          action: "`tandem replication status` names it. Check the link and the disks. Set the threshold to the loss that you can afford."
       - alert: TandemPushStopped
-        expr: max by (job, index, target_alias) (tandem_replication_push_state{state=~"paused|retrying"}) == 1
+        expr: >-
+          count by (job, target_alias) (max by (job, index, target_alias) (tandem_replication_push_state{state=~"paused|retrying"}) == 1)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} does not push {{ $labels.index }} to {{ $labels.target_alias }}, which falls behind."
-          action: "`GET /_plugins/_replication/{{ $labels.index }}/_push` gives the reason."
+          summary: "{{ $labels.job }} does not push {{ $value }} of its indices to {{ $labels.target_alias }}, which falls behind."
+          action: "`tandem doctor` names them, and `GET /_plugins/_replication/INDEX/_push` gives the reason."
       - alert: TandemAutoFollowFailed
         expr: max by (job, rule, leader_index, reason) (tandem_replication_autofollow_failed_index) == 1
         for: 5m
@@ -186,20 +196,24 @@ groups:
           action: "`GET /_plugins/_replication/autofollow_stats` has the error."
       - alert: TandemRetentionLeaseAging
         # Half of the default lease period of 12 hours.
-        expr: max by (job, index, follower_cluster) (tandem_replication_leader_lease_age_seconds) > 6 * 3600
+        expr: max by (job, follower_cluster) (tandem_replication_leader_lease_age_seconds) > 6 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.follower_cluster }} has not renewed its lease on {{ $labels.index }} for {{ $value | humanizeDuration }}."
+          summary: "{{ $labels.follower_cluster }} has not renewed a lease in {{ $labels.job }} for {{ $value | humanizeDuration }}."
           action: Resume the follower, or release its history with `_forget_follower`.
       - alert: TandemFollowerNotSynchronous
-        expr: max by (job, index, follower_cluster) (tandem_replication_synchronous_state{state="complete"}) == 0
+        expr: >-
+          count by (job, follower_cluster) (max by (job, index, follower_cluster) (tandem_replication_synchronous_state{state="complete"}) == 0)
+          unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} acknowledges writes to {{ $labels.index }} without {{ $labels.follower_cluster }}."
+          summary: "{{ $labels.job }} acknowledges writes to {{ $value }} of its indices without {{ $labels.follower_cluster }}."
           action: Losing the leader now loses writes. Run `tandem doctor` on the follower.
       - alert: TandemPairUnprotected
-        expr: max by (job) (tandem_protection_state{state=~"unprotected|split_brain"}) == 1
+        expr: >-
+          max by (job) (tandem_protection_state{state=~"unprotected|split_brain"}) == 1
+          unless on (job) tandem_replication_leader_reachable == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -227,7 +241,10 @@ groups:
           summary: "No other cluster has every acknowledged write of the group {{ $labels.group }}."
           action: It fails over by itself only within `max_loss`. Bring its follower back.
       - alert: TandemGroupNotReady
-        expr: max by (job, group) (tandem_replication_ready{group!=""}) == 0
+        expr: >-
+          max by (job, group) (tandem_replication_ready{group!=""}) == 0
+          unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
+          unless on (job) tandem_replication_leader_reachable == 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -242,7 +259,10 @@ groups:
           summary: "{{ $labels.leader_alias }} has indices or cluster metadata that {{ $labels.job }} lacks: {{ $labels.kind }}."
           action: "`tandem replication readiness` names them."
       - alert: TandemMomentAging
-        expr: max by (job, group) (tandem_replication_moment_age_seconds) > 60
+        expr: >-
+          max by (job, group) (tandem_replication_moment_age_seconds) > 60
+          unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
+          unless on (job) tandem_replication_leader_reachable == 0
         for: 2m
         labels: {severity: warning}
         annotations:
