@@ -97,7 +97,7 @@ fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     eventually(LIMIT, "the leader has the new answer", || east.must(200, "GET", PROTECTION, None)["without_standby"] == "continue");
 
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
-    assert!(findings(east, "standby_not_ready")[0]["message"].as_str().unwrap().contains("the group standby is paused"));
+    assert!(findings(east, "standby_not_ready")[0]["message"].as_str().unwrap().contains("the replication is paused"));
     at(east, "status").says(&["west is not ready"]);
 }
 

@@ -10,6 +10,7 @@ mod handover;
 mod one_command;
 mod operations;
 mod operator;
+mod phases;
 mod reconnects;
 mod remedies;
 mod removal;

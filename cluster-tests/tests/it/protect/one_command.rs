@@ -57,8 +57,8 @@ fn a_leader_without_both_others_leads_alone_only_if_two_leaders_are_accepted() {
     let Clusters { east, west, witness, .. } = &mut clusters;
     west.kill();
     witness.kill();
-    let says_both_are_lost = || operator.shell("tandem dr status --context east").printed.contains("tandem dr lead-alone");
-    eventually(LIMIT, "the status names the command", says_both_are_lost);
+    let says_both_are_lost = || operator.shell("tandem dr status --context east").printed.contains("stays away for five minutes");
+    eventually(LIMIT, "the status says that both are lost", says_both_are_lost);
     lead_alone("--context east").ends_with(4).says(&["Make certain that west has not taken over"]);
     write(east, 503, "/orders/_doc/2?timeout=1s");
 

@@ -43,8 +43,8 @@ fn the_remedies_for_a_running_pair_work_from_either_cluster() {
     operator.shell("tandem protect east wset").ends_with(1).says(&["one of the contexts east, west, witness"]);
     operator.shell("tandem context use east && tandem context set west && tandem dr status --context west").says(&["west (this cluster)"]);
     at(west, "replication pause --group standby").ends_with(0);
-    operator.shell(&format!("tandem {DOCTOR_EAST}")).ends_with(3).says(&["resume --group standby --context west`"]);
-    operator.cure(STATUS_EAST, "the group standby is paused");
+    operator.shell(&format!("tandem {DOCTOR_EAST}")).ends_with(3).says(&["resume --all --context west`"]);
+    operator.cure(STATUS_EAST, "the replication is paused");
     operator.wait_until_protected();
 
     for node in [east, west] {

@@ -44,7 +44,9 @@ fn agree_without_metrics(nodes: &[&TestNode], state: &str, problems: &[&str]) ->
         all.as_array().unwrap().iter().all(|one| is_awaited(one) && verdict(one) == verdict(&all[0]))
     });
     let code = if state == "protected" { 0 } else { 3 };
-    let headline = seen[0]["headline"].as_str().unwrap().split_inclusive(": ").next().unwrap();
+    // Later words may tell a time.
+    let headline = seen[0]["headline"].as_str().unwrap().split_inclusive(' ').take(3).collect::<String>();
+    let headline = headline.as_str();
     for node in nodes {
         assert_eq!(verdict(&at(node, "dr status --json").ends_with(code).json()), verdict(&seen[0]));
         for words in ["dr status", "status", "replication status", "replication status --group standby"] {
@@ -107,7 +109,7 @@ fn two_clusters_of_one_name_agree_and_a_remedy_reaches_the_right_one() {
     agree_without_metrics(&[&east, &west], "unprotected", &["group_paused"]);
     assert_checks(&west, &[("group_paused", "problem"), ("not_ready", "warning")]);
     assert_checks(&east, &[("standby_not_ready", "problem")]);
-    Operator::new(&[&east]).shell("tandem dr status --context east").says(&["Run this at shop/", "--group standby --url <URL>"]);
+    Operator::new(&[&east]).shell("tandem dr status --context east").says(&["Run this at shop/", "resume --all --url <URL>"]);
     operator.cure("dr status --context east", "is paused");
     operator.wait_until_protected();
     east.kill();

@@ -1,5 +1,7 @@
 //! Something that is wrong, with its remedy.
 
+pub use crate::problem_kind::{DoctorGrade, ProblemKind, Subject, Traits};
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tandem_macros::response;
@@ -10,12 +12,14 @@ use tandem_macros::response;
 #[schemars(rename = "ProtectionProblem")]
 pub struct Problem {
     /// A stable name for scripts.
-    pub kind: String,
+    pub kind: ProblemKind,
     pub severity: Severity,
     /// The name of the cluster that has found it.
     pub cluster: String,
     pub message: String,
     pub remedy: Remedy,
+    /// In the status of a pair: the kind of the problem of which this one is only an effect.
+    pub caused_by: Option<ProblemKind>,
 }
 
 /// What a problem means for the data, mildest first.

@@ -37,7 +37,9 @@ pub const PAIR_GROUP: &str = "standby";
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct ProtectionStatus {
     pub state: ProtectionState,
-    /// One sentence that says what matters most.
+    /// What the pair is going through. Release 0.12 omits it.
+    pub phase: Option<Phase>,
+    /// The phase and its cause, or in a steady pair the state and its main reason.
     pub headline: String,
     /// The name of the cluster that answers.
     pub answered_by: String,
@@ -72,6 +74,28 @@ words! {
         Unprotected = "unprotected",
         /// Both clusters take writes.
         SplitBrain = "split_brain",
+    }
+}
+
+words! {
+    /// What a pair is going through.
+    Phase {
+        /// No cluster is lost, and none changes its role.
+        Steady = "steady",
+        /// The leader is silent, and the standby has not taken over.
+        LeaderDown = "leader_down",
+        /// The leader still leads, and the standby does not reach it.
+        Partitioned = "partitioned",
+        StandbyDown = "standby_down",
+        /// Writes pause until it is settled which cluster leads.
+        LeaderChanging = "leader_changing",
+        SwitchingOver = "switching_over",
+        /// The standby has taken over, and the former leader does not follow yet.
+        FailedOver = "failed_over",
+        /// The former leader is becoming the standby.
+        Rejoining = "rejoining",
+        /// The standby copies what it lacks.
+        CatchingUp = "catching_up",
     }
 }
 

@@ -3,7 +3,8 @@
 use super::Severity::Warning;
 use super::{Facts, Report};
 use std::collections::BTreeSet;
-use tandem_api::archive::{ARCHIVE_BEHIND, RestoreState, RestoresJson};
+use tandem_api::archive::{RestoreState, RestoresJson};
+use tandem_api::problem::ProblemKind;
 use tandem_api::text::listed;
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
@@ -11,7 +12,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
     restored(facts, report);
     for problem in facts.archive.iter().flat_map(|archive| archive.problems.iter().flatten()) {
         report.add_problem(problem);
-        if problem.kind == ARCHIVE_BEHIND {
+        if problem.kind == ProblemKind::ArchiveBehind {
             report.command("archive status");
         }
     }

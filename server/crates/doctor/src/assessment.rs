@@ -8,7 +8,7 @@ use super::report::finding_severity;
 use super::{Facts, Report, Severity, followers};
 use std::time::Duration;
 use tandem_api::overview::{Follower, Group};
-use tandem_api::problem::{self, Problem};
+use tandem_api::problem::{self, DoctorGrade, Problem, ProblemKind, Subject};
 use tandem_api::protection::{LeaderChangeKind, ProtectionStatus};
 use tandem_api::replication::ReplicationState;
 use tandem_state::pause_cause::PauseCause;
@@ -25,7 +25,7 @@ pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report) {
     }
     for group in facts.replication.groups.iter().filter(|group| !facts.replication.is_pair_group(&group.name)) {
         // `--max-lag` decides about the lag, and blocks have their own check.
-        for problem in group.problems().iter().filter(|problem| !matches!(problem.kind.as_str(), "follower_lag" | "read_only")) {
+        for problem in group.problems().iter().filter(|problem| !matches!(problem.kind, ProblemKind::FollowerLag | ProblemKind::ReadOnly)) {
             let (severity, check) = classify(problem, &group.followers);
             report.add_problem_as(severity, check, problem, &problem.cluster);
         }
@@ -38,13 +38,13 @@ fn pair_problems(facts: &Facts, pair: &ProtectionStatus, lag_max: Duration, repo
     for problem in &pair.problems {
         let is_local = problem.cluster == pair.answered_by;
         // Other checks tell the same of this cluster, for each node, index or follower.
-        let is_told = match problem.kind.as_str() {
-            "lost_writes" => is_local,
-            "read_only" => is_local && report.has("block"),
-            "disk_full" => is_local && report.has("disk"),
-            "leader_unavailable" => is_local && report.has("red_index"),
-            "follower_lag" => members.iter().any(|member| followers::lag_beyond(member, lag_max).is_some()),
-            kind => kind.starts_with("archive_") && report.has(kind),
+        let is_told = match &problem.kind {
+            ProblemKind::LostWrites | ProblemKind::UnacknowledgedWrites => is_local,
+            ProblemKind::ReadOnly => is_local && report.has("block"),
+            ProblemKind::DiskFull => is_local && report.has("disk"),
+            ProblemKind::LeaderUnavailable => is_local && report.has("red_index"),
+            ProblemKind::FollowerLag => members.iter().any(|member| followers::lag_beyond(member, lag_max).is_some()),
+            kind => (*kind == ProblemKind::ArchiveStopped || kind.traits().subject == Subject::Archive) && report.has(kind.as_str()),
         };
         if is_told {
             continue;
@@ -57,6 +57,10 @@ fn pair_problems(facts: &Facts, pair: &ProtectionStatus, lag_max: Duration, repo
 
 /// The status of a pair has its details only for administrators. That of the group has them for those who may see its indices.
 fn with_details<'a>(problem: &'a Problem, group: Option<&'a Group>) -> &'a Problem {
+    // Only the pair knows that a problem is an effect, and it withholds nothing of a public kind.
+    if problem.caused_by.is_some() || problem.kind.traits().is_public {
+        return problem;
+    }
     let mut alike = group.into_iter().flat_map(Group::problems).filter(|own| own.kind == problem.kind && own.cluster == problem.cluster);
     match (alike.next(), alike.next()) {
         (Some(own), None) => own,
@@ -68,34 +72,32 @@ fn with_details<'a>(problem: &'a Problem, group: Option<&'a Group>) -> &'a Probl
 fn classify<'a>(problem: &'a Problem, members: &[Follower]) -> (Severity, &'a str) {
     let is_paused_by_error =
         |member: &Follower| member.state == ReplicationState::Paused && PauseCause::of(&member.details.reason) != PauseCause::Requested;
-    let kind = problem.kind.as_str();
-    match kind {
-        "leader_unreachable" => (Failure, "remote_unreachable"),
-        "standby_unreachable" | "not_paired" => (Warning, "standby_not_ready"),
-        "follower_blocked" if members.iter().any(|member| member.unplaced().is_some()) => (Failure, "follower_unplaced"),
-        "follower_blocked" | "copying" if members.iter().any(|member| member.failure().is_some()) => (Failure, "follower_interrupted"),
-        "follower_paused" if !members.iter().any(is_paused_by_error) => (Warning, kind),
-        "witness_lost" if problem.severity != problem::Severity::Unknown => (Failure, kind),
-        "follower_interrupted" => (Failure, kind),
-        "follower_lag" | "group_paused" | "synchronous_joining" | "retired_index" | "only_in_standby" => (Warning, kind),
-        // Release 0.11 had no check for these, and exited with 0.
-        "leader_changing" | "follower_disconnected" | "follower_replaced" => (Warning, kind),
-        "follower_blocked" | "copying" | "follower_silent" | "partly_promoted" | "not_covered" | "metadata_differs"
-        | "preflight_failed" | "preflight_missing" | "setup_incomplete" => (Warning, "not_ready"),
-        _ => (finding_severity(problem), kind),
+    let has_failed = |member: &Follower| member.failure().is_some();
+    let traits = problem.kind.traits();
+    let check = traits.doctor_check.unwrap_or(problem.kind.as_str());
+
+    // The followers tell some kinds apart more finely than the table does.
+    match (&problem.kind, traits.doctor_grade) {
+        (ProblemKind::FollowerBlocked, _) if members.iter().any(|member| member.unplaced().is_some()) => (Failure, "follower_unplaced"),
+        (ProblemKind::FollowerBlocked | ProblemKind::Copying, _) if members.iter().any(has_failed) => (Failure, "follower_interrupted"),
+        (ProblemKind::FollowerPaused, _) if !members.iter().any(is_paused_by_error) => (Warning, check),
+        (ProblemKind::WitnessLost, _) if problem.severity == problem::Severity::Unknown => (Warning, check),
+        (_, DoctorGrade::Failure) => (Failure, check),
+        (_, DoctorGrade::Warning) => (Warning, check),
+        (_, DoctorGrade::BySeverity) => (finding_severity(problem), check),
     }
 }
 
 /// The same for one that the other cluster of the pair has found.
 fn classify_remote<'a>(problem: &'a Problem, pair: &ProtectionStatus) -> (Severity, &'a str) {
-    match problem.kind.as_str() {
-        "witness_lost" | "synchronous_alone" | "synchronous_joining" | "maintenance" | "leader_changing" | "only_in_standby" => {
-            classify(problem, &[])
-        }
-        kind @ ("disk_slow" | "disk_stalled" | "disk_failing") => (Warning, kind),
-        kind if problem.severity == problem::Severity::Note => (Note, kind),
+    let word = problem.kind.as_str();
+    match &problem.kind {
+        ProblemKind::OnlyInStandby => classify(problem, &[]),
+        kind if kind.traits().subject == Subject::Pair => classify(problem, &[]),
+        ProblemKind::DiskSlow | ProblemKind::DiskStalled | ProblemKind::DiskFailing => (Warning, word),
+        _ if problem.severity == problem::Severity::Note => (Note, word),
         _ if pair.leader.name == pair.answered_by => (Warning, "standby_not_ready"),
-        kind => (Warning, kind),
+        _ => (Warning, word),
     }
 }
 

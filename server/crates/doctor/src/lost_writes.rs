@@ -2,14 +2,17 @@
 
 use super::facts::Facts;
 use super::{Report, Severity};
+use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::LostIndexJson;
 use tandem_api::text::{counted, listed, quoted};
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     let Some(lost) = &facts.lost_writes else { return };
+    let are_unacknowledged = facts.replication.pair.as_ref().is_some_and(ProtectionStatus::has_only_unacknowledged_writes);
+    let noun = if are_unacknowledged { "unacknowledged write" } else { "lost write" };
     for &LostIndexJson { ref index, pending, unreadable_lines: unreadable, .. } in &lost.indices {
         if pending > 0 {
-            let message = format!("[{index}] has {} that nobody has replayed or discarded", counted(pending, "lost write"));
+            let message = format!("[{index}] has {} that nobody has replayed or discarded", counted(pending, noun));
             report
                 .add(Severity::Warning, "lost_writes", message)
                 .advise("This cluster had them, and gave them up. Look at them, then `replay` them into the leader, or `discard` them:")

@@ -3,12 +3,10 @@
 use super::Severity::Warning;
 use super::{Facts, Report};
 use tandem_api::overview::ReadinessSubject;
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::ProtectionState;
 use tandem_api::replication::{ProblemJson, ReadinessJson};
 use tandem_api::text::listed;
-
-/// The kinds of finding that the assessment of a group or a follower has too.
-const ASSESSED: [&str; 3] = ["not_followed", "synchronous", "takeover"];
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     let Some(readiness) = &facts.readiness else { return };
@@ -35,7 +33,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         match facts.replication.pair.as_ref().filter(|pair| pair.is_about(&standby.group)) {
             Some(pair) if is_pair_told || pair.state == ProtectionState::Protected => {}
             // A standby of release 0.11 gives no report, so its readiness is all that is known.
-            Some(pair) if !report.has("no_report") && !pair.awaits_upgrade() => {
+            Some(pair) if !report.has(ProblemKind::NoReport.as_str()) && !pair.awaits_upgrade() => {
                 let message = format!("{} is not ready to take over; the other findings say why", standby.cluster_name);
                 report.add(Warning, "standby_not_ready", message);
             }
@@ -49,7 +47,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
 
 /// `--max-lag` decides about the lag.
 fn problems<'a>(subject: &ReadinessSubject<'a>) -> impl Iterator<Item = &'a ProblemJson> {
-    subject.findings.problems.iter().filter(|problem| problem.kind != "lag")
+    subject.findings.problems.iter().filter(|problem| ProblemKind::parse(&problem.kind) != ProblemKind::FollowerLag)
 }
 
 fn missing(facts: &Facts, subject: &ReadinessSubject<'_>, report: &mut Report) {
@@ -64,7 +62,10 @@ fn missing(facts: &Facts, subject: &ReadinessSubject<'_>, report: &mut Report) {
     if subject.group_name().is_some_and(|name| facts.replication.is_pair_group(name)) {
         return;
     }
-    let untold = problems(subject).filter(|problem| !ASSESSED.contains(&problem.kind.as_str()) && !report.mentions(&problem.reason));
+
+    // The assessment of the group or of each follower tells of these.
+    let is_assessed = |kind| matches!(kind, ProblemKind::NotFollowed | ProblemKind::NotInSync | ProblemKind::NoTakeover);
+    let untold = problems(subject).filter(|problem| !is_assessed(ProblemKind::parse(&problem.kind)) && !report.mentions(&problem.reason));
     let reasons: Vec<&str> = untold.map(|problem| problem.reason.as_str()).collect();
     if !reasons.is_empty() {
         let leader = &subject.findings.leader_alias;

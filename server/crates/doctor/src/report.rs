@@ -60,14 +60,14 @@ impl Report {
         self.findings.iter().any(|finding| finding.check == check)
     }
 
-    /// Whether a finding has this text in its message.
-    pub(super) fn mentions(&self, text: &str) -> bool {
-        self.findings.iter().any(|finding| finding.message.contains(text))
+    /// Whether a finding already quotes this reason.
+    pub(super) fn mentions(&self, reason: &str) -> bool {
+        self.findings.iter().any(|finding| finding.message.contains(reason))
     }
 
     /// Adds a problem that this cluster has found, with its remedy and what that costs.
     pub(super) fn add_problem(&mut self, problem: &Problem) -> &mut Self {
-        self.add_problem_as(finding_severity(problem), &problem.kind, problem, &problem.cluster)
+        self.add_problem_as(finding_severity(problem), problem.kind.as_str(), problem, &problem.cluster)
     }
 
     /// The same for a problem of any cluster, as a finding of `check`. `here` names the cluster that is examined.
@@ -75,7 +75,7 @@ impl Report {
         self.findings.push(Finding {
             severity,
             check: check.to_owned(),
-            kind: Some(problem.kind.clone()),
+            kind: Some(problem.kind.to_string()),
             message: problem.message.clone(),
             advice: vec![problem.remedy.advice.clone()],
             commands: Vec::new(),

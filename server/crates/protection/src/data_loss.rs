@@ -8,6 +8,7 @@ use crate::election::{LeadStatus, Takeover};
 use crate::leadership::Leadership;
 use crate::observations::{Links, Observations};
 use crate::replica::{Replica, Replicas};
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::{DataLoss, LossExtent, ReplicaState};
 use tandem_common::planted;
 use tandem_state::ClusterState;
@@ -71,6 +72,7 @@ pub(crate) fn on_follower(
             return none(here);
         }
     });
+
     if leaves_out_indices(state, group, seen) {
         return unknown(&format!("some indices of {leader} are not replicated"));
     }
@@ -87,6 +89,7 @@ pub(crate) fn on_follower(
     if group.is_paused() {
         return unknown("replication is paused, and the writes since then may be missing");
     }
+
     let extents: Vec<LossExtent> = replicas.0.values().map(|replica| in_index(replica).extent).collect();
     match extents.iter().filter(|extent| **extent > LossExtent::Bounded).count() {
         0 if group.options.synchronous && !extents.contains(&LossExtent::Bounded) => none(here),
@@ -100,9 +103,7 @@ pub(crate) fn leaves_out_indices(state: &ClusterState, group: &Group, seen: &Obs
     group.options.standby
         && match seen.group_survey(group) {
             Ok(survey) => coverage::in_leader(state, group, &survey.indices, &|_| false).is_some(),
-            Err(_) => {
-                state.last_readiness.get(&group.rule.name).is_some_and(|last| last.problems.iter().any(|(kind, _)| kind == "not_covered"))
-            }
+            Err(_) => state.last_readiness.get(&group.rule.name).is_some_and(|last| ProblemKind::NotCovered.is_among(&last.problems)),
         }
 }
 

@@ -4,6 +4,7 @@ use crate::faults::{self, NodeConditions};
 use crate::labels::ClusterLabels;
 use crate::problems::ProblemList;
 use crate::site::SiteReport;
+use tandem_api::problem::ProblemKind;
 use tandem_api::problem::Severity::{Critical, Warning};
 use tandem_cluster::lead::Fault;
 use tandem_state::groups::Group;
@@ -22,12 +23,17 @@ impl SiteReport {
     pub fn add_full_disks(&mut self, state: &ClusterState, group: &Group, nodes: &NodeConditions) {
         self.is_full = faults::find(state, group, nodes).is_some_and(|(fault, _)| fault == Fault::DiskFull);
         let Some(node) = state.nodes.values().find(|node| nodes.get(&node.id).is_some_and(|node| node.is_full)) else { return };
-        if self.problems.iter().any(|problem| problem.kind == "disk_full" && problem.severity == Critical) {
+        if self.problems.iter().any(|problem| problem.kind == ProblemKind::DiskFull && problem.severity == Critical) {
             return;
         }
         let here = ClusterLabels::new(state, &group.peer).here;
         let mut list = ProblemList::new(&here);
-        list.add(Critical, "disk_full", &format!("the disk of node [{}] of {here} is full", node.name), &advice_on_full_disk(group, &here));
+        list.add(
+            Critical,
+            ProblemKind::DiskFull,
+            &format!("the disk of node [{}] of {here} is full", node.name),
+            &advice_on_full_disk(group, &here),
+        );
         self.problems.extend(list.found);
     }
 
@@ -39,11 +45,11 @@ impl SiteReport {
             let repair = "Repair or replace the disk. The node returns by itself once the disk works.";
             let (kind, advice) = match fault {
                 DiskFault::Slow(_) if group.is_followed() && !group.options.synchronous => {
-                    ("disk_slow", "Replication may lag. Take other load off the disk, or replace it.")
+                    (ProblemKind::DiskSlow, "Replication may lag. Take other load off the disk, or replace it.")
                 }
-                DiskFault::Slow(_) => ("disk_slow", "Writes wait for this disk. Take other load off it, or replace it."),
-                DiskFault::Stalled => ("disk_stalled", repair),
-                DiskFault::Failing => ("disk_failing", repair),
+                DiskFault::Slow(_) => (ProblemKind::DiskSlow, "Writes wait for this disk. Take other load off it, or replace it."),
+                DiskFault::Stalled => (ProblemKind::DiskStalled, repair),
+                DiskFault::Failing => (ProblemKind::DiskFailing, repair),
                 // `add_full_disks` reports it.
                 DiskFault::Full => continue,
             };

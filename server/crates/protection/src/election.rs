@@ -35,6 +35,8 @@ pub struct Report {
     pub would_take_over: bool,
     /// Why the last promotion or rejoin failed.
     pub failure: Option<String>,
+    /// For how long such steps have failed without a success. Nodes of earlier releases omit it.
+    pub failing_for: Duration,
     /// Why voters refuse this cluster because of a copy, by UUID.
     pub objections: BTreeMap<String, Objection>,
     /// The clones that the voters report.
@@ -100,11 +102,13 @@ pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease, mut report:
         report.standing = Some(Standing::Unfit);
         report.unfit = Some(format!("index [{index}] {why}"));
     }
+
     let mut leadership = Leadership::by_lease(candidacy, group, lease);
     let is_barred = report.is_stranger || report.objections.values().any(|objection| *objection == Objection::Barred);
     if is_barred && matches!(leadership, Leadership::HandingOver | Leadership::TakingOver) {
         leadership = Leadership::NoQuorum;
     }
+
     let doubt = copy_warning(candidacy, &report);
     let mut eligibility = eligibility(record, &report);
     let is_eligible = eligibility.as_ref().map(|(is_eligible, _)| *is_eligible);
@@ -114,6 +118,7 @@ pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease, mut report:
     {
         eligibility = Some((false, format!("automatic failover is suspended for maintenance until {}", iso_time(until))));
     }
+
     let stored = &candidacy.lead.settled.as_ref().unwrap_or(&candidacy.vote.record).in_sync;
     let is_stray = |index: &&String| state.lead_over(index).is_some_and(|over| over.lead.id == record.id);
     Some(LeadStatus {
@@ -191,7 +196,7 @@ pub(crate) fn witness_failure(record: &Record, report: &Report) -> Option<String
     Some(format!("the witness [{}] {why}", witness.name))
 }
 
-/// Returns why a voter refuses a contender, and what ends that.
+/// Returns why a voter refuses a candidate, and what ends that.
 pub fn describe_objection(objection: Objection) -> String {
     match objection {
         Objection::Waiting => "it has just started, and the voters wait to see that no other cluster runs in its name".into(),

@@ -1,6 +1,7 @@
 //! Tells the failovers and switchovers to this cluster, and what they cost.
 
 use crate::labels::ClusterLabels;
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::{LeaderChange, LeaderChangeKind};
 use tandem_common::units::iso_time;
 use tandem_state::ClusterState;
@@ -29,8 +30,9 @@ fn describe(leader: &str, record: &Promotion) -> LeaderChange {
         // A leader that was only cut off may have taken writes for a part of that time.
         Some(seconds) => format!("; writes paused for up to {seconds:.0} s"),
     };
-    let mut problems = record.readiness.iter().flat_map(|readiness| &readiness.problems);
-    let has_left_indices = !record.missing.is_empty() || problems.any(|(kind, _)| kind == "not_covered");
+
+    let has_uncovered = record.readiness.as_ref().is_some_and(|readiness| ProblemKind::NotCovered.is_among(&readiness.problems));
+    let has_left_indices = !record.missing.is_empty() || has_uncovered;
     let loss = match (is_proven, record.cost) {
         (true, _) if has_left_indices => "indices that were not replicated stayed behind, and no other acknowledged write was lost",
         (true, _) => "no acknowledged write was lost",

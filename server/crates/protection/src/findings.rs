@@ -7,6 +7,7 @@ use crate::preflight::Trials;
 use crate::replica::{self, Replicas};
 use crate::sync::GroupSynchronous;
 use std::collections::{BTreeMap, BTreeSet};
+use tandem_api::problem::{ProblemKind, Subject};
 use tandem_common::Result;
 use tandem_proto::history::WatchedIndex;
 use tandem_state::ClusterState;
@@ -23,29 +24,10 @@ pub(crate) const NAMED_MAX: usize = 5;
 /// One reason why a follower is not ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// One of [`Problem::KINDS`].
-    pub kind: &'static str,
+    /// A kind that has a word in readiness.
+    pub kind: ProblemKind,
     /// A sentence about it.
     pub reason: String,
-    /// Whether something could not be checked, rather than being wrong.
-    pub lacks_evidence: bool,
-}
-
-impl Problem {
-    /// The kinds of problem.
-    pub const KINDS: [&'static str; 11] = [
-        "leader",
-        "lag",
-        "not_covered",
-        "not_followed",
-        "definitions",
-        "synchronous",
-        "takeover",
-        "rejoin",
-        "forwarding",
-        "connection",
-        "trial",
-    ];
 }
 
 /// What is reported both of a group and of a leader.
@@ -69,6 +51,8 @@ pub struct Findings {
     pub lag: Lag,
     /// The indices that should follow and do not, each with the reason.
     pub not_followed: BTreeMap<String, String>,
+    /// Those of them that lack nothing but an answer of their leader index.
+    pub disconnected: BTreeSet<String>,
     /// The definitions that differ, by kind; `None` if they could not be compared.
     pub definitions: Option<BTreeMap<String, Differences>>,
     /// The last result of the trials; `None` if there is none, or nothing to try.
@@ -88,41 +72,45 @@ pub(crate) fn for_group(
     let mut findings = Findings::new(&group.rule.leader_alias, &survey, replicas, seen, &|_| true);
     findings.cluster_name.clone_from(&group.peer.name);
     if group.is_paused() {
-        findings.add("not_followed", format!("the group is paused: {}", group.reason));
+        findings.add(ProblemKind::NotFollowed, format!("the group is paused: {}", group.reason));
     }
+
     let needed = Needed::by(state, group);
     if !needed.is_empty() {
         findings.add_definitions(&survey, &|kind, name| needed.has(kind, name));
     }
     findings.add_lacks(state, group);
     findings.add_group_filters(state, group, &needed);
+
     // Whoever asks about a standby means all of the leader's indices.
     if group.options.standby
         && let Some(names) = coverage::in_leader(state, group, seen.leader_indices(group), seen.is_shown)
     {
-        findings.add("not_covered", format!("the pattern leaves out indices that are hidden or begin with a dot: {names}"));
+        findings.add(ProblemKind::NotCovered, format!("the pattern leaves out indices that are hidden or begin with a dot: {names}"));
     }
+
     findings.add_preflight(&seen.preflight);
     if let Some(sync) = sync.filter(|sync| group.options.synchronous && sync.state != PartState::Complete) {
         findings.add(
-            "synchronous",
+            ProblemKind::NotInSync,
             format!("the leader may have acknowledged writes without this cluster, whose sync state is [{}]", sync.state.as_str()),
         );
     }
     if failover.is_automatic && !failover.would_happen {
-        findings.add("takeover", format!("this cluster would not take over: {}", failover.reason));
+        findings.add(ProblemKind::NoTakeover, format!("this cluster would not take over: {}", failover.reason));
     }
+
     if let Ok(survey) = survey {
         if let Some(error) = survey.rejoin_blockers.get(&group.name) {
-            findings.add("rejoin", format!("the leader would not rejoin after a failover: {error}"));
+            findings.add(ProblemKind::RejoinBlocked, format!("the leader would not rejoin after a failover: {error}"));
         }
         for blocker in survey.forwarding_blockers.get(&group.name).into_iter().flatten() {
-            findings.add("forwarding", format!("forwarding or a switchover would fail: {blocker}"));
+            findings.add(ProblemKind::ForwardingBlocked, format!("forwarding or a switchover would fail: {blocker}"));
         }
         // A cluster that is down has been reported above.
-        if !findings.problems.iter().any(|problem| matches!(problem.kind, "takeover" | "rejoin" | "forwarding")) {
+        if !findings.problems.iter().any(|problem| problem.kind.traits().subject == Subject::Failover) {
             for failure in survey.reconnect_failures.get(&group.name).into_iter().flatten() {
-                findings.add("connection", failure.clone());
+                findings.add(ProblemKind::ConnectionBroken, failure.clone());
             }
         }
     }
@@ -146,6 +134,7 @@ pub fn outside_groups(state: &ClusterState, alias: &str, seen: &Observations<'_>
     let singles = single_followers(state, alias);
     let replicas = replica::assess_each(state, &singles, &seen.streams, seen.lag_max);
     let mut findings = Findings::new(alias, &survey, &replicas, seen, seen.is_shown);
+
     let followed: BTreeSet<&str> = entries().map(|entry| entry.leader_uuid.as_str()).collect();
     let is_uncovered = |index: &&WatchedIndex| {
         coverage::holds_data(index)
@@ -158,10 +147,15 @@ pub fn outside_groups(state: &ClusterState, alias: &str, seen: &Observations<'_>
     let count = uncovered.len();
     uncovered.retain(|name| (seen.is_shown)(name));
     if count > 0 {
-        findings.add("not_covered", format!("indices of the leader are in no group and have no follower: {}", named(&uncovered, count)));
+        findings.add(
+            ProblemKind::NotCovered,
+            format!("indices of the leader are in no group and have no follower: {}", named(&uncovered, count)),
+        );
     }
+
     if survey.as_ref().is_ok_and(|survey| survey.refuses_rule) {
-        findings.add("leader", format!("the leader {PUT_BACK}, so a rule follows no new index; [autofollow_stats] names it"));
+        findings
+            .add(ProblemKind::LeaderPutBack, format!("the leader {PUT_BACK}, so a rule follows no new index; [autofollow_stats] names it"));
     }
     findings.add_definitions(&survey, &|_, _| true);
     findings.add_index_filters(state, singles.iter().filter(|name| (seen.is_shown)(name)));
@@ -185,27 +179,29 @@ impl Findings {
                 findings.cluster_name.clone_from(&survey.peer.name);
                 findings.definitions = survey.differences.clone().ok();
             }
-            Err(error) => findings.add("leader", format!("what the leader has now is not known: {error}")),
+            Err(error) => findings.add(ProblemKind::LeaderUnreachable, format!("what the leader has now is not known: {error}")),
         }
+
         let Lag { operations, seconds, .. } = findings.lag;
         if seconds > seen.lag_max.as_secs_f64() {
-            findings.add("lag", format!("this cluster is {seconds:.0} s behind, and lacks at least {operations} operations"));
+            findings.add(
+                ProblemKind::FollowerLag,
+                format!("this cluster is {seconds:.0} s behind, and lacks at least {operations} operations"),
+            );
         }
+
         findings.not_followed = replicas.blockers();
+        findings.disconnected = replicas.disconnected();
         let count = findings.not_followed.len();
         findings.not_followed.retain(|index, _| is_shown(index));
         if count > 0 {
-            findings.add("not_followed", describe_not_followed(&findings.not_followed, count));
+            findings.add(ProblemKind::NotFollowed, describe_not_followed(&findings.not_followed, count));
         }
         findings
     }
 
-    pub fn add(&mut self, kind: &'static str, reason: String) {
-        self.problems.push(Problem { kind, reason, lacks_evidence: false });
-    }
-
-    pub(crate) fn add_unknown(&mut self, kind: &'static str, reason: String) {
-        self.problems.push(Problem { kind, reason, lacks_evidence: true });
+    pub fn add(&mut self, kind: ProblemKind, reason: String) {
+        self.problems.push(Problem { kind, reason });
     }
 
     /// Adds a problem for each kind of definition of which one that `counts` is missing or different.
@@ -217,11 +213,11 @@ impl Findings {
                         of_kind.missing.iter().chain(&of_kind.different).filter(|name| counts(kind, name)).cloned().collect();
                     let count = names.len() + if counts(kind, "") { of_kind.withheld } else { 0 };
                     if count > 0 {
-                        self.add("definitions", format!("{kind} are missing or different here: {}", named(&names, count)));
+                        self.add(ProblemKind::MetadataDiffers, format!("{kind} are missing or different here: {}", named(&names, count)));
                     }
                 }
             }
-            Ok(Err(error)) => self.add_unknown("definitions", format!("they cannot be compared: {error}")),
+            Ok(Err(error)) => self.add(ProblemKind::MetadataUnchecked, format!("they cannot be compared: {error}")),
             Err(_) => {}
         }
     }
@@ -230,7 +226,7 @@ impl Findings {
     fn add_lacks(&mut self, state: &ClusterState, group: &Group) {
         let mut lacks = state.members_of(group).into_iter().map(|index| (&index.name, Lacks::of(state, index, "")));
         if let Some((index, lacks)) = lacks.find(|(_, lacks)| *lacks != Lacks::default()) {
-            self.add("definitions", format!("[{index}] needs what this cluster lacks: {}", serde_json::json!(lacks)));
+            self.add(ProblemKind::MetadataDiffers, format!("[{index}] needs what this cluster lacks: {}", serde_json::json!(lacks)));
         }
     }
 }

@@ -18,10 +18,10 @@ pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
         return (shards.peek().is_some() && !shards.any(|is_active| is_active)).then(|| "no primary shard is active".to_owned());
     }
     if group.is_paused() {
-        return Some("the group is paused".into());
+        return Some("replication is paused".into());
     }
     if group.options.apply_delay > DELAY_MAX {
-        return Some("the group is delayed by more than a minute".into());
+        return Some("replication is delayed by more than a minute".into());
     }
     state.followers_of(group).into_iter().find_map(|(name, entry)| {
         // An index with no shard that has ever started has confirmed no writes, so an in-sync standby does not need it. Nor does it need one whose

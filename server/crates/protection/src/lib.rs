@@ -18,8 +18,11 @@ mod events;
 pub mod faults;
 pub mod findings;
 pub mod fitness;
+mod former_leader;
+mod headline;
 pub mod labels;
 pub mod leadership;
+mod merge;
 pub mod observations;
 pub mod pair;
 mod placement;
@@ -68,6 +71,7 @@ pub fn assess(state: &ClusterState, group: &Group, seen: &Observations<'_>) -> A
     let election = election::assess(state, group, seen.lease, seen.election.clone(), seen.now_millis);
     let failover = election::outlook(election.as_ref());
     let sync = sync::assess(state, group, &seen.links);
+
     let mut replicas = Replicas::default();
     let mut readiness = None;
     let data_loss = if group.is_followed() {
@@ -78,6 +82,7 @@ pub fn assess(state: &ClusterState, group: &Group, seen: &Observations<'_>) -> A
     } else {
         data_loss::on_leader(state, group, leadership, &seen.links)
     };
+
     let is_read_only = !state.global_blocks().is_empty();
     let mut assessment =
         Assessment { leadership, is_read_only, replicas, sync, election, failover, data_loss, readiness, problems: Vec::new() };
@@ -95,7 +100,7 @@ impl Assessment {
     pub fn summary(&self) -> GroupProtection {
         let health = match self.problems.iter().map(|problem| problem.severity).max() {
             None | Some(Severity::Note) => Health::Ok,
-            Some(_) if self.problems.iter().all(problems::ends_by_itself) => Health::Pending,
+            Some(_) if self.problems.iter().all(|problem| problem.kind.traits().ends_by_itself) => Health::Pending,
             Some(Severity::Warning) => Health::Warning,
             Some(Severity::Unknown) => Health::Unknown,
             Some(Severity::Critical) => Health::Critical,

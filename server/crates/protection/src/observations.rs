@@ -15,6 +15,9 @@ pub const LAG_MAX: Duration = Duration::from_secs(30);
 /// An observation that is older than this is no evidence. The largest clusters are polled once a minute.
 pub const AGE_MAX: Duration = Duration::from_secs(120);
 
+/// For how long the other cluster must have been silent before any advice gives it up. A restart or a short partition is over by then.
+pub const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
+
 /// The outcome of asking another node or cluster, and how long ago the question was sent.
 #[derive(Clone, Debug)]
 pub struct Observed<T> {
@@ -58,6 +61,8 @@ pub struct Observations<'a> {
     pub preflight: Result<Trials>,
     /// On the leader.
     pub links: Links,
+    /// For how long this node is known not to have reached the other cluster.
+    pub peer_silence: Duration,
 }
 
 impl Observations<'_> {
@@ -73,7 +78,13 @@ impl Observations<'_> {
             streams: BTreeMap::new(),
             preflight: not_asked(),
             links: Links::default(),
+            peer_silence: Duration::ZERO,
         }
+    }
+
+    /// Whether advice may remove the pair or force a leader.
+    pub fn may_give_up_peer(&self) -> bool {
+        self.peer_silence >= GIVE_UP_AFTER
     }
 
     /// Returns the leader's answer, if one of the `expected` clusters has given it. A rebuilt cluster has none of the old one's indices.
@@ -146,6 +157,8 @@ pub struct Stream {
     pub shards: usize,
     /// Whether one of them copies files or documents.
     pub is_copying: bool,
+    /// The sum over them of the part that each has, from 0 to 1.
+    pub copied_shards: f64,
     /// What has interrupted such a copy.
     pub copy_failure: Option<Error>,
     /// Whether one of them does not reach its leader shard.

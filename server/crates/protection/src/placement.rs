@@ -3,6 +3,7 @@
 //! A started shard stays where it is in spite of such a filter, but no new copy of it can be placed, and no index from such a template.
 
 use crate::findings::{Findings, NAMED_MAX, with_rest};
+use tandem_api::problem::ProblemKind;
 use tandem_common::Settings;
 use tandem_state::definitions::Needed;
 use tandem_state::groups::Group;
@@ -19,7 +20,9 @@ impl Findings {
     /// Adds a problem if the filters of a group's members, or of the templates that it keeps, cannot be satisfied.
     pub(crate) fn add_group_filters(&mut self, state: &ClusterState, group: &Group, kept: &Needed) {
         self.add_index_filters(state, state.members_of(group).into_iter().map(|index| &index.name));
-        let (templates, mut found) = (&state.templates, Vec::new());
+
+        let templates = &state.templates;
+        let mut found = Vec::new();
         for (name, template) in templates.composable.iter().filter(|(name, _)| kept.has("index_templates", name)) {
             found.extend(describe(state, "index template", name, &templates.layers_of(template).settings));
         }
@@ -36,7 +39,7 @@ impl Findings {
         if !found.is_empty() {
             let (first, rest) = found.split_at(found.len().min(NAMED_MAX));
             self.add(
-                "definitions",
+                ProblemKind::MetadataDiffers,
                 format!("no node here satisfies the allocation filters of {}", with_rest(first.join("; "), rest.len())),
             );
         }

@@ -4,6 +4,7 @@ use crate::findings::{Findings, NAMED_MAX, with_rest};
 use crate::observations::AGE_MAX;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+use tandem_api::problem::ProblemKind;
 use tandem_common::Result;
 use tandem_state::preflight::{About, Kind};
 
@@ -90,15 +91,15 @@ impl Findings {
     pub(crate) fn add_preflight(&mut self, result: &Result<Trials>) {
         let mut trials = match result {
             Ok(trials) => trials.clone(),
-            Err(error) => return self.add_unknown("trial", format!("the preflight checks have no result: {error}")),
+            Err(error) => return self.add(ProblemKind::PreflightMissing, format!("the preflight checks have no result: {error}")),
         };
         // An index that does not follow has been reported with its cause.
         trials.failed.retain(|failed| failed.kind.about() != About::Index || !self.not_followed.contains_key(&failed.subject));
         if let Some(reason) = trials.why_inconclusive(self) {
-            self.add_unknown("trial", reason);
+            self.add(ProblemKind::PreflightMissing, reason);
         }
         for reason in trials.sentences() {
-            self.add("trial", reason);
+            self.add(ProblemKind::PreflightFailed, reason);
         }
         self.trials = Some(trials);
     }

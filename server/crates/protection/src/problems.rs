@@ -8,9 +8,10 @@ use crate::leadership::Leadership;
 use crate::observations::Observations;
 use crate::sync::GroupSynchronous;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use tandem_api::client::segment;
 use tandem_api::problem::Severity::{Critical, Unknown, Warning};
-use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
+use tandem_api::problem::{Problem, ProblemKind, Remedy, RemedyCommand, Severity};
 use tandem_api::protection::{PAIR_GROUP, ReplicaState};
 use tandem_api::text::{confirmed_request, counted, quoted};
 use tandem_cluster::lead::Objection;
@@ -24,6 +25,8 @@ use tandem_state::synchronous::PartState;
 
 /// A standby that is further behind no longer counts as having the data.
 const CRITICAL_LAG_SECONDS: f64 = 300.0;
+/// For how long the attempts of an automatic rejoin may fail before that is a problem.
+const REJOIN_GRACE: Duration = Duration::from_secs(30);
 
 /// Collects the problems that one cluster finds.
 pub(crate) struct ProblemList<'a> {
@@ -36,14 +39,15 @@ impl<'a> ProblemList<'a> {
         Self { cluster, found: Vec::new() }
     }
 
-    pub(crate) fn add(&mut self, severity: Severity, kind: &str, message: &str, advice: &str) -> &mut Self {
+    pub(crate) fn add(&mut self, severity: Severity, kind: ProblemKind, message: &str, advice: &str) -> &mut Self {
         let remedy = Remedy { advice: advice.to_owned(), commands: Vec::new() };
         self.found.push(Problem {
-            kind: kind.to_owned(),
+            kind,
             severity,
             cluster: self.cluster.to_owned(),
             message: wording::plain(message),
             remedy,
+            caused_by: None,
         });
         self
     }
@@ -88,9 +92,50 @@ pub fn rejoin_command(group: &str) -> String {
     if group == PAIR_GROUP { "dr rejoin".to_owned() } else { format!("replication rejoin --group {}", quoted(group)) }
 }
 
-/// Whether a problem is work under way.
-pub(crate) fn ends_by_itself(problem: &Problem) -> bool {
-    matches!(problem.kind.as_str(), "copying" | "synchronous_joining" | "leader_changing")
+/// Returns what an operator calls the indices of a group. The owner of a pair has never made one, so it is not named.
+pub(crate) fn of_group(preposition: &str, group: &Group) -> String {
+    if group.name == PAIR_GROUP { String::new() } else { format!(" {preposition} the group {}", group.name) }
+}
+
+/// Ends the advice for a cluster that has been silent only briefly.
+pub(crate) const LATER_ADVICE: &str = "If it stays away for five minutes, the status says how to go on without it.";
+
+/// What a follower can tell of a leader that does not answer it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LeaderSilence {
+    /// It runs, and refuses this cluster. A failover would give a split brain.
+    Refuses,
+    /// A voter confirms that it still renews its leader lease.
+    StillLeads,
+    /// The witness is silent too, so this cluster may be the one that is cut off.
+    WitnessToo,
+    /// If it is lost, this cluster wins the election.
+    FailsOverByItself,
+    /// If it is lost, only an operator can promote a cluster.
+    NeedsOperator,
+}
+
+/// Returns `None` unless this cluster follows a leader that has not answered.
+pub(crate) fn leader_silence(group: &Group, seen: &Observations<'_>, assessment: &Assessment) -> Option<LeaderSilence> {
+    if !group.is_followed() {
+        return None;
+    }
+    let error = seen.group_survey(group).err()?;
+    let is_witness_silent = assessment.election.as_ref().is_some_and(|LeadStatus { record, report, .. }| {
+        record.is_automatic() && matches!(report.voters.get(&record.terms.witness.uuid), Some(Some(_)))
+    });
+
+    Some(if error.status() == 403 {
+        LeaderSilence::Refuses
+    } else if seen.lease.is_cut_off_from_holder {
+        LeaderSilence::StillLeads
+    } else if is_witness_silent {
+        LeaderSilence::WitnessToo
+    } else if assessment.failover.would_happen {
+        LeaderSilence::FailsOverByItself
+    } else {
+        LeaderSilence::NeedsOperator
+    })
 }
 
 struct Finder<'a> {
@@ -126,46 +171,65 @@ pub(crate) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>,
 impl Finder<'_> {
     fn leadership(&mut self) {
         let Self { here, peer, group, .. } = *self;
-        let name = &group.name;
+        let to_group = of_group("to", group);
         match self.assessment.leadership {
             _ if !self.seen.lease.has_cluster_manager => {
                 let message = format!("a node of {here} has no cluster manager, so what it knows may be old");
-                self.list.add(Unknown, "no_cluster_manager", &message, &format!("Bring a majority of the nodes of {here} back."));
+                self.list.add(Unknown, ProblemKind::NoClusterManager, &message, &format!("Bring a majority of the nodes of {here} back."));
             }
             Leadership::Leading | Leadership::Following => {}
             Leadership::TakingOver if group.must_ask_standby() => {
                 let message = format!("{here} has just started, and holds writes until it has asked whether {peer} has taken over");
-                self.list.add(Critical, "leader_changing", &message, "This ends by itself within 5 s.");
+                self.list.add(Critical, ProblemKind::LeaderChanging, &message, "This ends by itself within 5 s.");
             }
             Leadership::Deposed if group.is_replaced() => self.replaced(),
             Leadership::TakingOver | Leadership::HandingOver => {
-                let message = format!("writes to the group {name} are paused while its leader changes");
-                self.list.add(Critical, "leader_changing", &message, "This ends by itself, normally within seconds.");
+                let message = format!("writes{to_group} are paused until the new leader is ready");
+                self.list.add(Critical, ProblemKind::LeaderChanging, &message, "This ends by itself, normally within seconds.");
             }
             Leadership::NoQuorum if self.state.unvalidated_reason(self.group).is_some() => {
-                let message = format!("{here} takes no writes to the group {name}: it was revived from one node, and may lack data");
+                let message = format!("{here} takes no writes{to_group}: it was revived from one node, and may lack data");
                 let advice = format!("Fail over to {peer}. If that is lost or further behind, run `tandem replication keep` at {here}.");
-                self.list.add(Critical, "unsafe_bootstrap", &message, &advice);
+                self.list.add(Critical, ProblemKind::UnsafeBootstrap, &message, &advice);
             }
             Leadership::NoQuorum => {
-                let message =
-                    format!("{here} takes no writes to the group {name}, because neither {peer} nor the witness renews its lease");
-                let mut advice =
-                    format!("Bring back {peer} or the witness. {peer} may lead by now, so do not force {here} before you know.");
-                if name == PAIR_GROUP {
-                    advice.push_str(" If it does not, `tandem dr lead-alone` shows how.");
+                let message = format!("{here} takes no writes{to_group}, because neither {peer} nor the witness renews its lease");
+                let mut advice = format!("Bring back {peer} or the witness. {peer} may lead by now.");
+                if group.name == PAIR_GROUP && self.seen.may_give_up_peer() {
+                    advice.push_str(" If you are certain that it does not, `tandem dr lead-alone` shows how to take writes without both.");
+                } else if group.name == PAIR_GROUP {
+                    advice = format!("{advice} {LATER_ADVICE}");
                 }
-                self.list.add(Critical, "lead_lost", &message, &advice);
+                self.list.add(Critical, ProblemKind::LeadLost, &message, &advice);
             }
-            Leadership::Deposed => {
-                let message = format!("the group {name} is led by {peer}, and {here} does not follow it yet");
-                let advice = format!(
-                    "With failover.rejoin it follows by itself once it reaches {peer}. Otherwise let it rejoin. \
- {}",
-                    election::advice_without_successor(here, peer)
-                );
-                self.list.add(Critical, "lead_lost", &message, &advice).rejoin(name, here, peer);
-            }
+            Leadership::Deposed => self.deposed(),
+        }
+    }
+
+    fn deposed(&mut self) {
+        let Self { here, peer, group, .. } = *self;
+        let message = format!("{peer} is the leader{}, and {here} does not follow it yet", of_group("of", group));
+        let election = self.assessment.election.as_ref();
+        let rejoins_by_itself = election.is_some_and(|status| status.record.terms.rejoin);
+
+        let mut advice = if rejoins_by_itself {
+            format!("{here} follows by itself once it reaches {peer}.")
+        } else {
+            format!("Let {here} rejoin as soon as it reaches {peer}.")
+        };
+        if self.seen.may_give_up_peer() {
+            advice = format!("{advice} {}", election::advice_without_successor(here, peer));
+        }
+        self.list.add(Critical, ProblemKind::LeadLost, &message, &advice);
+        if !rejoins_by_itself {
+            self.list.rejoin(&group.name, here, peer);
+        }
+
+        // A rejoin always fails while shards start, or while the other cluster is away or not yet promoted.
+        let failure = election.and_then(|status| status.report.failure.as_ref().filter(|_| status.report.failing_for >= REJOIN_GRACE));
+        if let Some(failure) = failure.filter(|_| rejoins_by_itself) {
+            let advice = format!("It tries again by itself. Remove the cause, which `tandem doctor` at {here} may explain.");
+            self.list.add(Warning, ProblemKind::RejoinFailed, &format!("{here} cannot rejoin: {failure}"), &advice);
         }
     }
 
@@ -176,10 +240,11 @@ impl Finder<'_> {
             _ => format!("it is not known yet whether {here} has writes that {peer} lacks"),
         };
         let message = format!("{peer} has replaced {here}, which refuses writes and does not follow yet; {data}");
-        let advice = format!(
-            "Let {here} rejoin as the standby. To let it take writes again instead, as a separate cluster, run `tandem dr remove` at {here}."
-        );
-        self.list.add(Critical, "lead_lost", &message, &advice).rejoin(&group.name, here, peer);
+        let mut advice = format!("Let {here} rejoin as the standby.");
+        if self.seen.may_give_up_peer() {
+            advice = format!("{advice} If {peer} is lost for good, `tandem dr remove` at {here} lets {here} take writes again.");
+        }
+        self.list.add(Critical, ProblemKind::LeadLost, &message, &advice).rejoin(&group.name, here, peer);
     }
 
     fn cluster_blocks(&mut self) {
@@ -189,17 +254,12 @@ impl Finder<'_> {
             let layer = if state.transient.get(setting.key).is_some() { "transient" } else { "persistent" };
             self.list.add(
                 Critical,
-                "read_only",
+                ProblemKind::ReadOnly,
                 &format!("{here} {effect}, because {setting} is set"),
                 "Lift the block if it is no longer wanted.",
             );
             self.list.command(here, &format!(r#"req PUT /_cluster/settings --body '{{"{layer}": {{"{setting}": null}}}}'"#), None);
         }
-    }
-
-    fn reaches_no_voter(&self) -> bool {
-        let Some(LeadStatus { record, report, .. }) = &self.assessment.election else { return false };
-        record.is_automatic() && self.is_leader_silent() && matches!(report.voters.get(&record.terms.witness.uuid), Some(Some(_)))
     }
 
     fn is_leader_silent(&self) -> bool {
@@ -228,52 +288,32 @@ impl Finder<'_> {
     fn following(&mut self) {
         let Self { here, peer, group, .. } = *self;
         let survey = self.seen.group_survey(group);
-        if let Err(error) = &survey {
-            // A leader that refuses this cluster is alive, so a failover would give two leaders.
-            let is_refused = error.status() == 403;
-            let advice = if is_refused {
-                format!(
-                    "{peer} runs, but refuses {here}. If {here} was replaced, stop it and wipe its disks. If the pair was removed there, \
-                     run `tandem dr remove` here too. Otherwise restore its trust and permissions."
-                )
-            } else if self.seen.lease.is_cut_off_from_holder {
-                format!("{peer} still renews its leader lease, so do not fail over. Check the network between the two.")
-            } else if self.reaches_no_voter() {
-                format!(
-                    "The witness is unreachable too, so {here} may be the one that is cut off. Bring back either. Only if you are certain that \
-                     {peer} is down, run `tandem {} --accept-two-leaders` at {here}.",
-                    self.promotion_command()
-                )
-            } else if self.assessment.failover.would_happen {
-                format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
-            } else if let Some(partner) = &group.leaders_partner {
-                format!(
-                    "Check that {peer} runs, and the network to its transport port. If it is lost, {partner} is the cluster to fail over to, \
-                     unless it leads. Then connect {here} to {partner}, and follow that with \
-                     `tandem replication group edit {} --from CONNECTION` at {here}.",
-                    quoted(&group.name)
-                )
-            } else {
-                format!("Check that {peer} runs, and the network to its transport port. If it is lost, fail over.")
-            };
-            self.list.add(Critical, "leader_unreachable", &format!("{here} does not reach its leader {peer}: {error}"), &advice);
-            let may_be_running = is_refused || self.seen.lease.is_cut_off_from_holder || self.reaches_no_voter();
-            if !self.assessment.failover.would_happen && !may_be_running && group.leaders_partner.is_none() {
+        if let Err(error) = &survey
+            && let Some(silence) = leader_silence(group, self.seen, self.assessment)
+        {
+            let message = format!("{here} does not reach its leader {peer}: {error}");
+            self.list.add(Critical, ProblemKind::LeaderUnreachable, &message, &self.advice_on_silence(silence));
+            if silence == LeaderSilence::NeedsOperator && group.leaders_partner.is_none() {
                 self.promote();
             }
         }
+
         if group.is_paused() {
-            let message = format!("the group {} is paused in {here}: {}", group.name, group.reason);
+            let message = format!("the replication{} is paused in {here}: {}", of_group("of", group), group.reason);
             if PauseCause::of(&group.reason) == PauseCause::LeaderPutBack {
-                let advice =
-                    format!("{here} has the newer state: fail over to keep it. To take the older state, resume the group with --force.");
-                self.list.add(Critical, "leader_put_back", &message, &advice);
+                let advice = format!(
+                    "{here} has the newer state: fail over to keep it. To take the older state, run `tandem {} --force`.",
+                    self.resume_command()
+                );
+                self.list.add(Critical, ProblemKind::LeaderPutBack, &message, &advice);
                 self.promote();
             } else {
-                self.paused("group_paused", &message, PauseCause::of(&group.reason));
+                self.paused(ProblemKind::GroupPaused, &message, PauseCause::of(&group.reason));
             }
             return;
         }
+
+        // A silent leader is one problem, and not one for each index.
         let mut by_state: BTreeMap<ReplicaState, BTreeMap<String, String>> = BTreeMap::new();
         for (name, replica) in &self.assessment.replicas.0 {
             if survey.is_ok() || replica.state != ReplicaState::Disconnected {
@@ -282,6 +322,46 @@ impl Finder<'_> {
         }
         for (state, indices) in by_state.iter().rev() {
             self.replicas(*state, indices);
+        }
+    }
+
+    fn advice_on_silence(&self, silence: LeaderSilence) -> String {
+        let Self { here, peer, group, .. } = *self;
+        let check = format!("Check that {peer} runs, and the network to its transport port.");
+        match (silence, &group.leaders_partner) {
+            (LeaderSilence::Refuses, _) => format!(
+                "{peer} runs, but refuses {here}. If {here} was replaced, stop it and wipe its disks. If the pair was removed there, \
+                 run `tandem dr remove` here too. Otherwise restore its trust and permissions."
+            ),
+            (LeaderSilence::StillLeads, _) => {
+                format!("{peer} still renews its leader lease, so do not fail over. Check the network between the two.")
+            }
+            (LeaderSilence::WitnessToo, _) => {
+                let way_out = if self.seen.may_give_up_peer() {
+                    let promotion = self.promotion_command();
+                    format!("Only if you are certain that {peer} is down, run `tandem {promotion} --accept-two-leaders` at {here}.")
+                } else {
+                    "If both stay away for five minutes, the status says how to go on without them.".to_owned()
+                };
+                format!("The witness is unreachable too, so {here} may be the one that is cut off. Bring back either. {way_out}")
+            }
+            (LeaderSilence::FailsOverByItself, _) => {
+                format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
+            }
+            (LeaderSilence::NeedsOperator, Some(partner)) => format!(
+                "{check} If it is lost, {partner} is the cluster to fail over to, unless it leads. Then connect {here} to {partner}, and \
+                 follow that with `tandem replication group edit {} --from CONNECTION` at {here}.",
+                quoted(&group.name)
+            ),
+            (LeaderSilence::NeedsOperator, None) => format!("{check} If it is lost, fail over."),
+        }
+    }
+
+    fn resume_command(&self) -> String {
+        if self.group.name == PAIR_GROUP {
+            "replication resume --all".to_owned()
+        } else {
+            format!("replication resume --group {}", quoted(&self.group.name))
         }
     }
 
@@ -294,35 +374,45 @@ impl Finder<'_> {
             ReplicaState::Paused => {
                 let causes = indices.keys().filter_map(|name| self.state.replications.get(name)?.pause_cause());
                 let cause = causes.max_by_key(|cause| cause.needs_forced_resume()).unwrap_or(PauseCause::Other);
-                return self.paused("follower_paused", &message, cause);
+                return self.paused(ProblemKind::FollowerPaused, &message, cause);
             }
             ReplicaState::Behind => {
                 let lag = self.assessment.replicas.lag();
                 message = format!("{here} is {:.0} s and at least {} operations behind {peer}", lag.seconds, lag.operations);
                 let severity = if lag.seconds > CRITICAL_LAG_SECONDS { self.severity_by_loss() } else { Warning };
-                (severity, "follower_lag", "If that does not shrink, its disks or processors, or the link, are too slow for the writes.")
+                (
+                    severity,
+                    ProblemKind::FollowerLag,
+                    "If that does not shrink, its disks or processors, or the link, are too slow for the writes.",
+                )
             }
             ReplicaState::Missing if indices.keys().any(|name| group.follow_errors().contains_key(name)) => {
-                (Critical, "group_incomplete", "A failover would lack these. The group tries again by itself once the cause is gone.")
+                (Critical, ProblemKind::GroupIncomplete, "A failover would lack these. They are tried again once the cause is gone.")
             }
             ReplicaState::Bootstrapping | ReplicaState::Resyncing | ReplicaState::Missing => {
-                (self.severity_by_loss(), "copying", "This ends by itself when the copy is complete.")
+                (self.severity_by_loss(), ProblemKind::Copying, "This ends by itself when the copy is complete.")
             }
-            ReplicaState::Failed => (Critical, "follower_failed", "The group tries again by itself once the cause is gone."),
-            ReplicaState::Disconnected => {
-                (self.severity_by_loss(), "follower_interrupted", "It tries again by itself. The leader's index may lack a primary.")
+            ReplicaState::Failed => (Critical, ProblemKind::FollowerFailed, "They are tried again once the cause is gone."),
+            ReplicaState::Disconnected => (
+                self.severity_by_loss(),
+                ProblemKind::FollowerInterrupted,
+                "It tries again by itself. The leader's index may lack a primary.",
+            ),
+            ReplicaState::Blocked => (
+                Critical,
+                ProblemKind::FollowerBlocked,
+                "Replication resumes by itself once each primary shard is allocated and has disk space.",
+            ),
+            ReplicaState::Promoted => {
+                (Critical, ProblemKind::PartlyPromoted, "Promote all other indices too, or let these indices follow again.")
             }
-            ReplicaState::Blocked => {
-                (Critical, "follower_blocked", "Replication resumes by itself once each primary shard is allocated and has disk space.")
-            }
-            ReplicaState::Promoted => (Critical, "partly_promoted", "Promote the whole group, or let these indices follow again."),
-            ReplicaState::Unknown => (Unknown, "follower_silent", "Ask again. If this stays, a node hangs or is overloaded."),
+            ReplicaState::Unknown => (Unknown, ProblemKind::FollowerSilent, "Ask again. If this stays, a node hangs or is overloaded."),
         };
         self.list.add(severity, kind, &message, advice);
     }
 
-    fn paused(&mut self, kind: &str, message: &str, cause: PauseCause) {
-        let resume = format!("replication resume --group {}", quoted(&self.group.name));
+    fn paused(&mut self, kind: ProblemKind, message: &str, cause: PauseCause) {
+        let resume = self.resume_command();
         let mut advice = cause.advice().to_owned();
         if self.group.is_paused() && self.group.options.standby && self.state.security.is_some() {
             advice =
@@ -344,28 +434,39 @@ impl Finder<'_> {
         if links.is_replaced {
             let advice =
                 format!("If {peer} was rebuilt, run `tandem protect` again with {here} first, or send _rejoin to the new cluster.");
-            self.list.add(Critical, "follower_replaced", &format!("another cluster answers in the place of {peer}"), &advice);
+            self.list.add(Critical, ProblemKind::FollowerReplaced, &format!("another cluster answers in the place of {peer}"), &advice);
         }
         if !sync.blocked.is_empty() {
             return self.refused_writes(sync);
         }
+
         let incomplete: Vec<String> = sync.incomplete.iter().cloned().collect();
         let which = if incomplete.is_empty() { "the cluster metadata".to_owned() } else { named(&incomplete, incomplete.len()) };
         let is_away = links.connected.is_empty() && !links.disconnected.is_empty();
         let advice = format!("{follower} catches up by itself once it is reachable and has no other problem.");
         match sync.state {
             PartState::Alone => {
-                self.list.add(Critical, "synchronous_alone", &format!("writes are acknowledged without {follower}: {which}"), &advice);
+                self.list.add(
+                    Critical,
+                    ProblemKind::SynchronousAlone,
+                    &format!("writes are acknowledged without {follower}: {which}"),
+                    &advice,
+                );
             }
             PartState::Joining | PartState::Awaited => {
                 let is_safe = self.assessment.failover.is_in_sync || self.state.is_group_complete(&group.name, &group.peer.uuid);
                 let message = format!("{follower} is not in sync yet: {which}");
-                self.list.add(if is_safe { Warning } else { Critical }, "synchronous_joining", &message, &advice);
+                self.list.add(if is_safe { Warning } else { Critical }, ProblemKind::SynchronousJoining, &message, &advice);
             }
             PartState::Complete => {}
         }
         if is_away && sync.state != PartState::Alone {
-            self.list.add(Critical, "follower_disconnected", &format!("{follower} does not replicate the group {}", group.name), &advice);
+            self.list.add(
+                Critical,
+                ProblemKind::FollowerDisconnected,
+                &format!("{follower} receives no writes{}", of_group("to", group)),
+                &advice,
+            );
         }
     }
 
@@ -379,7 +480,8 @@ impl Finder<'_> {
         if group.options.standby {
             advice.push_str(" `tandem protect --without-standby stop` later restores the wait.");
         }
-        self.list.add(Critical, "synchronous_missing", &message, &advice);
+        self.list.add(Critical, ProblemKind::SynchronousMissing, &message, &advice);
+
         let cost = format!("From now on, writes continue whenever {peer} is away, and are lost if {here} is lost meanwhile.");
         let mut indices: Vec<&str> = sync.blocked.iter().map(String::as_str).collect();
         // The option of the group also holds for future indices, but the setting of an index overrides it.
@@ -401,7 +503,7 @@ impl Finder<'_> {
         if let Some(until) = self.state.maintenance_until(&group.name, self.seen.now_millis) {
             let message = format!("automatic failover is suspended for maintenance until {}", crate::events::clock_time(until));
             let advice = "It resumes by itself at that time. End the maintenance earlier when the work is done.";
-            self.list.add(Warning, "maintenance", &message, advice);
+            self.list.add(Warning, ProblemKind::Maintenance, &message, advice);
             // Only the leader changes the window.
             if !self.is_leader_silent() {
                 self.list.command_at_either("dr maintenance off");
@@ -409,30 +511,33 @@ impl Finder<'_> {
         }
         if let Some((_, reason)) = report.fault.as_ref().filter(|_| report.is_handing_over) {
             let message = format!("{here} hands over to {}, because {reason}", self.peer);
-            self.list.add(Critical, "leader_changing", &message, "This takes a few seconds.");
+            self.list.add(Critical, ProblemKind::LeaderChanging, &message, "This takes a few seconds.");
         }
+
         if let Some(failure) = election::witness_failure(record, report) {
             let severity = if report.voters.contains_key(&record.terms.witness.uuid) { Warning } else { Unknown };
             let advice = "Without it no cluster can take over, and writes stop if the standby is lost too. Start it again with its data.";
-            self.list.add(severity, "witness_lost", &failure, advice);
+            self.list.add(severity, ProblemKind::WitnessLost, &failure, advice);
         }
         if let Some(Some(error)) = report.voters.get(&group.peer.uuid) {
             let message = format!("{here} gets no vote from {}: {error}", self.peer);
-            self.list.add(Warning, "voter_unreachable", &message, "Check that it runs, and the network to its transport port.");
+            self.list.add(Warning, ProblemKind::VoterUnreachable, &message, "Check that it runs, and the network to its transport port.");
         }
         for (voter, objection) in &report.objections {
             let message = format!("the voter {} refuses {here}: {}", record.name_of(voter), election::describe_objection(*objection));
-            self.list.add(Warning, "voter_objects", &message, advice_on_objection(*objection));
+            self.list.add(Warning, ProblemKind::VoterObjects, &message, advice_on_objection(*objection));
         }
         if election.is_forced {
             let message = format!("{here} leads without a quorum, because an operator forced it");
-            self.list.add(Warning, "lead_forced", &message, "This ends when the witness or the other cluster is back.");
+            self.list.add(Warning, ProblemKind::LeadForced, &message, "This ends when the witness or the other cluster is back.");
         }
+
         let failover = &self.assessment.failover;
-        let is_explained = self.list.found.iter().any(|problem| problem.kind == "maintenance" || ends_by_itself(problem));
+        let is_explained =
+            self.list.found.iter().any(|problem| problem.kind == ProblemKind::Maintenance || problem.kind.traits().ends_by_itself);
         if group.is_followed() && failover.is_automatic && !failover.would_happen && !is_explained {
-            let message = format!("{here} would not take over the group {} by itself: {}", group.name, failover.reason);
-            self.list.add(Warning, "no_takeover", &message, "Until that is fixed, only a manual failover is possible.");
+            let message = format!("{here} would not become the leader{} by itself: {}", of_group("of", group), failover.reason);
+            self.list.add(Warning, ProblemKind::NoTakeover, &message, "Until that is fixed, only a manual failover is possible.");
         }
     }
 }

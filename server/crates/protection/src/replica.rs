@@ -12,9 +12,6 @@ use tandem_state::groups::Group;
 use tandem_state::view::Lag;
 use tandem_state::view::{FollowerPhase, SyncState};
 
-/// Why a follower receives no operations, if all that it lacks is an answer.
-pub const DISCONNECTED: &str = "does not reach its leader index";
-
 /// The follower of one leader index.
 #[derive(Clone, Debug)]
 pub struct Replica {
@@ -60,6 +57,11 @@ impl Replicas {
         self.0.iter().filter_map(|(name, replica)| Some((name.clone(), replica.blocker.clone()?))).collect()
     }
 
+    /// Returns those that lack nothing but an answer of their leader index.
+    pub fn disconnected(&self) -> BTreeSet<String> {
+        self.0.iter().filter(|(_, replica)| replica.state == ReplicaState::Disconnected).map(|(name, _)| name.clone()).collect()
+    }
+
     /// Returns the sum of the missing operations, and the longest time.
     pub fn lag(&self) -> Lag {
         self.0.values().filter_map(|replica| replica.lag).fold(Lag::default(), |sum, lag| Lag {
@@ -69,10 +71,10 @@ impl Replicas {
         })
     }
 
-    /// Gives a reason to an index. One that is already blocked keeps its state.
+    /// Gives a reason to an index. One that is already blocked keeps its state, unless it is merely disconnected.
     fn block(&mut self, name: String, state: ReplicaState, why: String) {
         let replica = self.0.entry(name).or_insert(Replica { state, blocker: None, lag: None });
-        if replica.blocker.replace(why).is_none() {
+        if replica.blocker.replace(why).is_none() || replica.state == ReplicaState::Disconnected {
             replica.state = state;
         }
     }
@@ -90,6 +92,7 @@ pub fn assess(state: &ClusterState, name: &str, stream: Option<&Stream>, lag_max
         FollowerPhase::Following => stream.is_some_and(|stream| stream.is_copying).then_some(ReplicaState::Bootstrapping),
     };
     let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { return Replica::blocked(ReplicaState::Missing, "has no follower") };
+
     let lag = stream.and_then(|stream| stream.lag);
     let blocked = |state, why: &str| Replica { lag, ..Replica::blocked(state, why) };
     if let Some(why) = fitness::lack_of_room(state, index) {
@@ -103,11 +106,12 @@ pub fn assess(state: &ClusterState, name: &str, stream: Option<&Stream>, lag_max
         return blocked(copying, &format!("is being copied{}", failure.unwrap_or_default()));
     }
     if stream.is_some_and(|stream| stream.is_disconnected) {
-        return blocked(ReplicaState::Disconnected, DISCONNECTED);
+        return blocked(ReplicaState::Disconnected, "does not reach its leader index");
     }
     if !fitness::has_all_primaries(state, index) {
         return blocked(ReplicaState::Blocked, "has a primary shard that is not active");
     }
+
     let Some(measured) = stream.filter(|stream| stream.shards == index.shards.len()).and_then(|stream| stream.lag) else {
         return blocked(ReplicaState::Unknown, "has a primary shard that does not report");
     };
@@ -144,6 +148,7 @@ pub fn assess_members(
         let is_kept = is_deleted && (group.may_hold_back() || group.has_source(&entry.follower_uuid));
         replicas.0.insert(name.clone(), if is_kept { Replica::LEADER_DELETED } else { assess(state, name, streams.get(name), lag_max) });
     }
+
     for index in listed {
         if !coverage::is_covered(group, index) || index.leader_cluster == state.cluster_uuid || followed.contains(index.uuid.as_str()) {
             continue;
@@ -156,6 +161,7 @@ pub fn assess_members(
         };
         replicas.0.insert(name, replica);
     }
+
     for replacement in group.replacements.values() {
         if replicas.0.get(&replacement.index).is_none_or(|replica| replica.blocker.is_none()) {
             replicas.block(replacement.index.clone(), ReplicaState::Bootstrapping, "does not have its aliases yet".into());

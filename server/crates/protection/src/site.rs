@@ -4,15 +4,16 @@ use crate::findings::{Findings, named};
 use crate::labels::ClusterLabels;
 use crate::leadership::Leadership;
 use crate::observations::Observations;
-use crate::problems::ProblemList;
+use crate::problems::{self, LeaderSilence, ProblemList};
 use crate::{assess, coverage, data_loss, election, events, fitness};
 use serde::{Deserialize, Serialize};
-use tandem_api::problem::Problem;
 use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
+use tandem_api::problem::{Problem, ProblemKind};
 use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
 use tandem_api::text::{counted, quoted};
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::groups::{Group, HELD_PREFIX};
+use tandem_state::operations::Kind;
 use tandem_state::{ClusterState, DiskLevel};
 
 /// One cluster's half of the status of a pair. It travels between releases, so a new field needs a default.
@@ -41,6 +42,33 @@ pub struct SiteReport {
     pub(crate) archive: Option<ArchiveSummary>,
     pub(crate) problems: Vec<Problem>,
     pub(crate) events: Vec<LeaderChange>,
+    /// Whether it runs its half of a switchover.
+    #[serde(default)]
+    pub(crate) is_in_switchover: bool,
+    /// On a standby that copies: how much of its shards it has.
+    #[serde(default)]
+    pub(crate) copied_percent: Option<u8>,
+    /// Whether an error has interrupted that copy.
+    #[serde(default)]
+    pub(crate) is_copy_interrupted: bool,
+    /// Whether the voters grant it the leader lease, so that the other cluster takes no writes.
+    #[serde(default)]
+    pub(crate) holds_lease: bool,
+    #[serde(default)]
+    pub(crate) set_aside: Option<SetAsideWrites>,
+    /// What it can tell of a silent leader. This and the next matter only where the other cluster gets no report, so they do not travel.
+    #[serde(skip)]
+    pub(crate) leader_silence: Option<LeaderSilence>,
+    #[serde(skip)]
+    pub may_give_up_peer: bool,
+}
+
+/// The writes that a cluster gave up when it rejoined, and that nobody has replayed or discarded.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct SetAsideWrites {
+    pub pending: u64,
+    /// When the oldest file with such a write was saved, in epoch milliseconds.
+    pub first_saved_millis: i64,
 }
 
 /// What a report is for.
@@ -83,6 +111,7 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
     add_unfinished_removal(&mut list, state);
     add_notes(&mut list, state, group, seen);
     add_archive(&mut list, archive.problems, if group.is_followed() { &labels.peer } else { &labels.here });
+
     let reported = assessment.election.as_ref().filter(|status| status.report.voters.contains_key(&status.record.terms.witness.uuid));
     let is_in_sync = if group.is_followed() {
         let follows_in_sync = state.members_out_of_sync(group).is_empty() && assessment.data_loss.extent <= LossExtent::Bounded;
@@ -90,7 +119,19 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
     } else {
         data_loss::is_vouched_for(state, group)
     };
+    let is_forced = assessment.election.as_ref().is_some_and(|status| status.is_forced);
+    let is_in_switchover = state.operations.running().any(|operation| {
+        operation.scope.group() == Some(&group.name) && matches!(operation.kind, Kind::Switchover | Kind::Failback | Kind::Handover)
+    });
+
     SiteReport {
+        is_in_switchover,
+        copied_percent: copied_percent(state, group, seen),
+        is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),
+        holds_lease: assessment.leadership == Leadership::Leading && state.has_automatic_failover(group) && !is_forced,
+        set_aside: None,
+        leader_silence: problems::leader_silence(group, seen, &assessment),
+        may_give_up_peer: seen.may_give_up_peer(),
         role: match assessment.leadership {
             Leadership::Leading => SiteRole::Leader,
             Leadership::Following => SiteRole::Standby,
@@ -114,24 +155,37 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
     }
 }
 
+/// Returns the mean progress of the standby's shards, while one of them copies. A shard that has not begun counts as empty.
+fn copied_percent(state: &ClusterState, group: &Group, seen: &Observations<'_>) -> Option<u8> {
+    if !seen.streams.values().any(|stream| stream.is_copying) {
+        return None;
+    }
+    let shards: usize = state.members_of(group).iter().map(|index| index.shards.len()).sum();
+    let copied: f64 = seen.streams.values().map(|stream| stream.copied_shards).sum();
+    Some((copied * 100.0 / shards.max(1) as f64).min(99.0) as u8)
+}
+
 pub(crate) fn add_unfinished_removal(list: &mut ProblemList<'_>, state: &ClusterState) {
     let Some(removal) = &state.pair_removal else { return };
     let here = list.cluster;
     let message = format!("{here} has begun to remove its pair with {}, and has not finished", removal.peer.name);
-    list.add(Warning, "removal_unfinished", &message, "Finish the removal, or run `tandem protect` to keep the pair.");
+    list.add(Warning, ProblemKind::RemovalUnfinished, &message, "Finish the removal, or run `tandem protect` to keep the pair.");
     list.command(here, "dr remove", Some("The leader will have no standby."));
 }
 
 impl SiteReport {
-    /// Adds the number of writes that this cluster has set aside, and that nobody has replayed or discarded.
-    pub fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
-        if pending == 0 {
-            return;
-        }
+    /// Whether it has found a primary shard of its own that is not active.
+    pub(crate) fn lacks_primaries(&self) -> bool {
+        self.problems.iter().any(|problem| problem.kind == ProblemKind::LeaderUnavailable)
+    }
+
+    /// Adds the note about writes that this cluster has set aside.
+    pub fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, set_aside: SetAsideWrites) {
+        self.set_aside = Some(set_aside);
         let here = ClusterLabels::new(state, &group.peer).here;
         let mut list = ProblemList::new(&here);
-        let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(pending, "lost write"));
-        list.add(Note, "lost_writes", &message, "Look at them, then replay them into the leader or discard them.");
+        let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(set_aside.pending, "lost write"));
+        list.add(Note, ProblemKind::LostWrites, &message, "Look at them, then replay them into the leader or discard them.");
         list.command(&here, "dr lost-writes", None);
         self.problems.extend(list.found);
     }
@@ -152,12 +206,13 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
     if let Some(level) = state.disks.values().map(|disk| disk.level).max().filter(|level| *level >= DiskLevel::High) {
         let (severity, mark) = if level == DiskLevel::Flood { (Critical, "flood-stage") } else { (Warning, "high") };
         let advice = crate::disks::advice_on_full_disk(group, here);
-        list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
+        list.add(severity, ProblemKind::DiskFull, &format!("a disk of {here} is above the {mark} watermark"), &advice);
         if state.deleted_indices().next().is_some() {
             let cost = format!("The deleted indices that {here} still keeps can no longer be restored.");
             list.command(here, "dr undelete purge '*'", Some(&cost));
         }
     }
+
     let members = state.members_of(group).into_iter();
     let unavailable: Vec<String> =
         members.filter(|index| fitness::has_lost_primary(state, index)).map(|index| index.name.clone()).collect();
@@ -173,7 +228,7 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
                 "Bring back the missing nodes. The doctor at {here} explains each shard. A switchover to an in-sync standby repairs them too."
             )
         };
-        list.add(Critical, "leader_unavailable", &message, &advice);
+        list.add(Critical, ProblemKind::LeaderUnavailable, &message, &advice);
     }
 }
 
@@ -188,22 +243,24 @@ fn add_readiness(list: &mut ProblemList<'_>, group: &Group, readiness: &Findings
     );
     for finding in &readiness.problems {
         let (severity, kind, advice) = match finding.kind {
-            "definitions" | "trial" if finding.lacks_evidence => {
-                (Unknown, "preflight_missing", "Ask again. The checks repeat by themselves.")
+            ProblemKind::MetadataUnchecked | ProblemKind::PreflightMissing => {
+                (Unknown, ProblemKind::PreflightMissing, "Ask again. The checks repeat by themselves.")
             }
-            "not_covered" => (Critical, "not_covered", not_covered_advice.as_str()),
-            "definitions" => (
-                Warning,
-                "metadata_differs",
-                "Cluster metadata arrive by themselves while the group runs. Add the nodes that filters ask for.",
-            ),
-            "trial" => (
-                Warning,
-                "preflight_failed",
-                "Give the nodes of the standby what those of the leader have. The checks repeat by themselves.",
-            ),
-            "connection" => (Warning, "setup_incomplete", "Check the firewall. `tandem protect` mends changed addresses and CAs."),
-            "rejoin" | "forwarding" => (Warning, "setup_incomplete", "Run `tandem protect` again, which adds what is missing."),
+            ProblemKind::NotCovered => (Critical, finding.kind.clone(), not_covered_advice.as_str()),
+            ProblemKind::MetadataDiffers => {
+                let advice = "Cluster metadata arrive by themselves while replication runs. Add the nodes that filters ask for.";
+                (Warning, finding.kind.clone(), advice)
+            }
+            ProblemKind::PreflightFailed => {
+                let advice = "Give the nodes of the standby what those of the leader have. The checks repeat by themselves.";
+                (Warning, finding.kind.clone(), advice)
+            }
+            ProblemKind::ConnectionBroken => {
+                (Warning, ProblemKind::SetupIncomplete, "Check the firewall. `tandem protect` mends changed addresses and CAs.")
+            }
+            ProblemKind::RejoinBlocked | ProblemKind::ForwardingBlocked => {
+                (Warning, ProblemKind::SetupIncomplete, "Run `tandem protect` again, which adds what is missing.")
+            }
             _ => continue,
         };
         list.add(severity, kind, &format!("{here} is not ready: {}", finding.reason), advice);
@@ -216,30 +273,37 @@ fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, se
         let message = format!("as the standby, {here} keeps every index that its leader deletes, until its disks are full");
         let words = format!(r#"req PUT /_cluster/settings --body '{{"persistent": {{"{DELETE_WITH_LEADER}": true}}}}'"#);
         let advice = "Run `tandem protect` again, or set this in both clusters. A deleted index can then be restored for a day.";
-        list.add(Note, "deletions_not_replicated", &message, advice).command(here, &words, None);
+        list.add(Note, ProblemKind::DeletionsNotReplicated, &message, advice).command(here, &words, None);
     }
+
     let retired: Vec<String> = state.retired_indices().map(|(_, retired)| retired.index.clone()).collect();
     if !retired.is_empty() {
         let message = format!("retired indices take up disk space in {here}: {}", named(&retired, retired.len()));
         let cost = format!("Deletes every retired index of {here} for good. The other cluster may have no copy of them.");
-        list.add(Note, "retired_index", &message, "Restore what you need of them, and purge the rest.");
+        list.add(Note, ProblemKind::RetiredIndex, &message, "Restore what you need of them, and purge the rest.");
         list.command(here, "dr undelete purge '*' --retired", Some(&cost));
+    }
+
+    // The survey may be from before a promotion, and a leader's indices are of course only its own.
+    if !group.is_followed() {
+        return;
     }
     let Ok(survey) = seen.group_survey(group) else { return };
     let stranded = coverage::in_standby(state, group, &survey.indices, seen.is_shown);
     if !stranded.is_empty() {
         let message = format!("indices exist only in the standby {here}: {}", named(&stranded, stranded.len()));
-        list.add(Note, "only_in_standby", &message, "Nothing replicates them. Copy what you need to the leader, and delete them.");
+        list.add(Note, ProblemKind::OnlyInStandby, &message, "Nothing replicates them. Copy what you need to the leader, and delete them.");
     }
+
     let excluded =
         survey.indices.iter().filter(|index| !index.name.starts_with(HELD_PREFIX) && group.rule.follower_of(&index.name).is_none());
     let excluded: Vec<String> = excluded.map(|index| index.name.clone()).collect();
     if !excluded.is_empty() {
         let message = format!(
-            "the group excludes indices of {}, and this status is not about them: {}",
+            "indices of {} are excluded from replication, and this status is not about them: {}",
             group.peer.name,
             named(&excluded, excluded.len())
         );
-        list.add(Note, "excluded_index", &message, "If they should be protected, change the pattern or the exclusions of the group.");
+        list.add(Note, ProblemKind::ExcludedIndex, &message, "If they should be protected, change the pattern or the exclusions.");
     }
 }

@@ -54,6 +54,7 @@ pub(crate) fn assess(state: &ClusterState, group: &Group, links: &Links) -> Opti
     if !group.options.synchronous && states.is_empty() {
         return None;
     }
+
     let metadata = group.awaited_metadata();
     incomplete.extend(metadata.iter().flat_map(|metadata| metadata.refused_indices().iter().cloned()));
     let weakest = if states.iter().any(|(own, _)| *own == PartState::Alone) {
@@ -63,6 +64,7 @@ pub(crate) fn assess(state: &ClusterState, group: &Group, links: &Links) -> Opti
     } else {
         PartState::Joining
     };
+
     let times = states.iter().filter(|(own, _)| own.as_str() == weakest.as_str()).map(|(_, since)| *since);
     let since = if weakest == PartState::Complete { times.max() } else { times.min() };
     let has_alone_after = group.options.synchronous && state.feature_level >= feature_level::GROUP_ALONE_AFTER;

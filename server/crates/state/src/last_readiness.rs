@@ -28,16 +28,3 @@ pub struct LastReadiness {
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
-
-impl LastReadiness {
-    /// Whether both have the same findings. Figures that change with every look do not count, nor do the reasons that may quote them.
-    pub fn agrees_with(&self, other: &Self) -> bool {
-        let is_same = |(one, other): (&(String, String), &(String, String))| {
-            one.0 == other.0 && (one.1 == other.1 || !matches!(one.0.as_str(), "not_covered" | "definitions"))
-        };
-        self.problems.len() == other.problems.len()
-            && self.problems.iter().zip(&other.problems).all(is_same)
-            && self.not_covered == other.not_covered
-            && self.not_followed.keys().eq(other.not_followed.keys())
-    }
-}

@@ -5,8 +5,6 @@ use crate::state_words::state_words;
 use serde::Deserialize;
 use tandem_macros::response;
 
-/// The kind of the problem that the whole cluster cannot be restored to about the present.
-pub const ARCHIVE_BEHIND: &str = "archive_behind";
 /// What a start with `new_timeline` costs.
 pub const NEW_TIMELINE_COST: &str = "A new timeline stores every shard anew, and no later time can be restored until that is done. \
     Missing or damaged earlier times are not repaired, and are no longer reported.";

@@ -2,7 +2,8 @@
 
 use super::API;
 use crate::client::{Client, decode};
-use crate::protection::ProtectionStatus;
+use crate::problem::ProblemKind;
+use crate::protection::{Phase, ProtectionStatus};
 use crate::replication::{ReplicationState, StatusJson};
 use tandem_common::Result;
 
@@ -32,7 +33,18 @@ impl ProtectionStatus {
 
     /// Whether the state is unknown because the other cluster still runs release 0.11.
     pub fn awaits_upgrade(&self) -> bool {
-        self.problems.first().is_some_and(|worst| worst.kind == "upgrade_pending")
+        self.problems.first().is_some_and(|worst| worst.kind == ProblemKind::UpgradePending)
+    }
+
+    /// Whether the pair is in a phase of its normal recovery, in which writes are taken or only paused.
+    pub fn is_recovering(&self) -> bool {
+        matches!(self.phase, Some(Phase::SwitchingOver | Phase::Rejoining | Phase::CatchingUp | Phase::FailedOver))
+            && (self.phase == Some(Phase::SwitchingOver) || self.leader.takes_writes == Some(true))
+    }
+
+    /// Whether the writes that the answering cluster has set aside were never acknowledged, so that none of them is lost.
+    pub fn has_only_unacknowledged_writes(&self) -> bool {
+        self.problems.iter().any(|problem| problem.kind == ProblemKind::UnacknowledgedWrites && problem.cluster == self.answered_by)
     }
 
     /// Whether this is the name of the pair's group.

@@ -2,7 +2,8 @@
 
 use super::{Phase, Status};
 use std::time::Duration;
-use tandem_api::archive::{ARCHIVE_BEHIND, NEW_TIMELINE_COST};
+use tandem_api::archive::NEW_TIMELINE_COST;
+use tandem_api::problem::ProblemKind;
 use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
 use tandem_api::text::{listed, quoted};
 use tandem_common::units::{format_time, iso_time};
@@ -19,12 +20,13 @@ const UNSCHEDULED_CHECK_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3_600)
 /// Returns what is wrong with the archive. A cluster that has none, or whose leader writes it, has no problems. Pure.
 pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Problem> {
     let Some(config) = &status.config else { return Vec::new() };
-    let problem = |kind: &str, severity, message: String, advice: &str, commands| Problem {
-        kind: kind.to_owned(),
+    let problem = |kind, severity, message: String, advice: &str, commands| Problem {
+        kind,
         severity,
         cluster: cluster_name.to_owned(),
         message,
         remedy: Remedy { advice: advice.to_owned(), commands },
+        caused_by: None,
     };
     let writer = status.leader.as_deref().unwrap_or(cluster_name);
     let command = |words: &str| RemedyCommand {
@@ -41,13 +43,13 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
         let former = status.former_retention.map_or_else(|| "TIME".to_owned(), |former| exact_time(former).0);
         let undo = command(&format!("{start} --retention {former}"));
         let advice = "If that is a mistake, set the former retention again before then.";
-        found.push(problem("archive_retention_shortened", Severity::Warning, message, advice, vec![undo]));
+        found.push(problem(ProblemKind::ArchiveRetentionShortened, Severity::Warning, message, advice, vec![undo]));
     }
     match status.phase {
         Phase::Off | Phase::Standby => return Vec::new(),
         Phase::Stopped => {
             let message = "the archive is stopped, so no later time can be restored".to_owned();
-            found.push(problem("archive_stopped", Severity::Warning, message, "Start it again.", vec![command(&start)]));
+            found.push(problem(ProblemKind::ArchiveStopped, Severity::Warning, message, "Start it again.", vec![command(&start)]));
             return found;
         }
         Phase::Starting | Phase::Running | Phase::Incomplete | Phase::Failing => {}
@@ -65,7 +67,7 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
             Severity::Critical
         };
         let advice = "Writes go on. The archive catches up by itself once its repository and all primaries work.";
-        found.push(problem(ARCHIVE_BEHIND, severity, listed(&reasons), advice, Vec::new()));
+        found.push(problem(ProblemKind::ArchiveBehind, severity, listed(&reasons), advice, Vec::new()));
     }
     if let Some(timeline) = &progress.missing_timeline {
         let repository = &config.repository;
@@ -74,11 +76,17 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
             format!("{repository} lacks the earlier timeline {timeline}, so it is another folder or bucket, or was emptied{before}");
         let advice =
             "A restore from the right place lacks the writes since. Give every node that place, unless it is lost. Then begin anew.";
-        found.push(problem("archive_past_missing", Severity::Critical, message, advice, vec![new_timeline()]));
+        found.push(problem(ProblemKind::ArchivePastMissing, Severity::Critical, message, advice, vec![new_timeline()]));
     }
     if let Some(warning) = &progress.warning {
         let advice = "It tries again by itself. Meanwhile it may fall behind, restores get slower, or the repository grows.";
-        found.push(problem("archive_upkeep", Severity::Warning, format!("the archive has trouble: {warning}"), advice, Vec::new()));
+        found.push(problem(
+            ProblemKind::ArchiveUpkeep,
+            Severity::Warning,
+            format!("the archive has trouble: {warning}"),
+            advice,
+            Vec::new(),
+        ));
     }
 
     let last_check = status.last_check.as_ref();
@@ -88,10 +96,10 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
         let message = format!("the last check of the archive has failed: {failure}");
         let advice =
             "If an object is damaged or missing, store every shard anew; in another repository, if this one refuses. Then check again.";
-        found.push(problem("archive_check_failed", Severity::Critical, message, advice, vec![new_timeline(), command("check")]));
+        found.push(problem(ProblemKind::ArchiveCheckFailed, Severity::Critical, message, advice, vec![new_timeline(), command("check")]));
     } else if let Some(unchecked_for) = unchecked_for.filter(|time| *time > age_max) {
         let message = format!("the archive has not been checked for {}", format_time(unchecked_for));
-        found.push(problem("archive_unchecked", Severity::Warning, message, "Check it now.", vec![command("check")]));
+        found.push(problem(ProblemKind::ArchiveUnchecked, Severity::Warning, message, "Check it now.", vec![command("check")]));
     }
     found
 }

@@ -6,8 +6,9 @@ use crate::output::{Output, Page, Tone, trouble_if};
 use crate::words::{counted, millis, quoted};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_api::archive::{ARCHIVE_BEHIND, ArchiveGapJson, ArchiveState, ArchiveStatusJson, ProgressJson, RestoreState, RestoresJson};
+use tandem_api::archive::{ArchiveGapJson, ArchiveState, ArchiveStatusJson, ProgressJson, RestoreState, RestoresJson};
 use tandem_api::client::if_permitted;
+use tandem_api::problem::ProblemKind;
 use tandem_api::problem::Severity;
 use tandem_common::Result;
 use tandem_common::units::{format_bytes, iso_time};
@@ -70,7 +71,9 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
 /// Returns why the whole cluster cannot be restored to about the present. Nothing only if the server says that it can.
 pub(crate) fn reasons(status: &ArchiveStatusJson) -> Vec<String> {
     let mut reasons: Vec<String> = match &status.problems {
-        Some(problems) => problems.iter().filter(|problem| problem.kind == ARCHIVE_BEHIND).map(|problem| problem.message.clone()).collect(),
+        Some(problems) => {
+            problems.iter().filter(|problem| problem.kind == ProblemKind::ArchiveBehind).map(|problem| problem.message.clone()).collect()
+        }
         None => {
             let lacking = status.lacking.iter().map(|lack| format!("the archive lacks {}: {}", lack.index, lack.reason));
             status.error.iter().map(|error| format!("the archive is not written: {error}")).chain(lacking).collect()

@@ -44,6 +44,8 @@ fn earlier_release(api: &Api) -> Error {
 /// Adds the headline of a pair as a paragraph.
 pub(crate) fn add_headline(page: &mut Page, status: &ProtectionStatus) {
     let tone = match status.state {
+        // The pair is not protected, but it does what it was built for.
+        _ if status.is_recovering() => Tone::Warning,
         ProtectionState::Protected => Tone::Good,
         ProtectionState::Degraded | ProtectionState::Unknown => Tone::Warning,
         ProtectionState::Unprotected | ProtectionState::SplitBrain => Tone::Bad,
@@ -64,7 +66,7 @@ fn page(status: &ProtectionStatus, api: &Api) -> Page {
     for event in status.events.iter().take(EVENTS_MAX) {
         page.toned(if event.lossless { Tone::Plain } else { Tone::Warning }, &format!("  {}", event.description));
     }
-    for problem in &status.problems {
+    for problem in status.problems.iter().filter(|problem| problem.caused_by.is_none()) {
         add_problem(&mut page, problem, status, api);
     }
     page
@@ -73,6 +75,7 @@ fn page(status: &ProtectionStatus, api: &Api) -> Page {
 fn add_summary(page: &mut Page, status: &ProtectionStatus) {
     let none = || "none".to_owned();
     let mut row = |label: &str, text: String| page.line(&format!("{label:<13}{text}"));
+    row("State", status.state.as_str().replace('_', " "));
     row("Leader", describe_site(&status.leader, "takes no writes", status));
     row("Standby", status.standby.as_ref().map_or_else(none, |site| describe_site(site, "is reachable", status)));
     row("Witness", status.witness.as_ref().map_or_else(none, |site| describe_site(site, "is reachable", status)));
@@ -82,6 +85,8 @@ fn add_summary(page: &mut Page, status: &ProtectionStatus) {
     let mut loss = status.data_loss.description.clone();
     if status.data_loss.extent == LossExtent::Bounded {
         loss = format!("{loss}, if {} were lost now", status.leader.name);
+    } else if status.data_loss.extent == LossExtent::Unknown && status.leader.takes_writes == Some(true) {
+        loss = format!("{loss} (this is about losing {} now)", status.leader.name);
     }
     row("Data loss", loss);
     row("Failover", describe_failover(&status.failover));
@@ -92,6 +97,7 @@ fn add_summary(page: &mut Page, status: &ProtectionStatus) {
 fn describe_site(site: &Site, without_writes: &str, status: &ProtectionStatus) -> String {
     let condition = match (site.reachable, site.takes_writes) {
         (None, _) => "has not answered yet",
+        (Some(false), Some(false)) if Some(site) != status.witness.as_ref() => "does not answer, and cannot take writes",
         (Some(false), _) => "does not answer",
         (Some(true), None) => "is reachable",
         (Some(true), Some(true)) => "takes writes",
@@ -130,6 +136,12 @@ fn add_problem(page: &mut Page, problem: &Problem, status: &ProtectionStatus, ap
     };
     page.gap();
     page.toned(tone, &format!("{}  {}", problem.severity.as_str().to_uppercase(), problem.message));
+    // Problems of one kind share their effects, which are printed under the first.
+    if status.problems.iter().find(|first| first.kind == problem.kind) == Some(problem) {
+        for effect in status.problems.iter().filter(|effect| effect.caused_by.as_ref() == Some(&problem.kind)) {
+            page.line(&format!("  As a result, {}.", effect.message));
+        }
+    }
     page.line(&format!("  {}", problem.remedy.advice));
     for step in &problem.remedy.commands {
         if let Some(cost) = &step.cost {

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
 use tandem_api::pair_setup::{IntroductionJson, PairRole, ProtectionShareJson};
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::ReadinessJson;
 use tandem_common::env::clock;
@@ -187,5 +188,6 @@ fn problems(readiness: &ReadinessJson) -> Vec<String> {
 /// Whether the only problem is that the standby would not take over by itself.
 fn lacks_only_failover(readiness: &ReadinessJson) -> bool {
     let mut groups = readiness.leaders.iter().flat_map(|leader| &leader.groups).filter(|group| group.group == GROUP);
-    problems(readiness).len() == 1 && groups.any(|group| group.findings.problems.iter().any(|problem| problem.kind == "takeover"))
+    problems(readiness).len() == 1
+        && groups.any(|group| group.findings.problems.iter().any(|problem| ProblemKind::parse(&problem.kind) == ProblemKind::NoTakeover))
 }

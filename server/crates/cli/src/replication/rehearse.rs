@@ -8,6 +8,7 @@ use crate::words::{counted, grouped, millis, parse_name, parse_time, quoted};
 use serde_json::Value;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::PAIR_GROUP;
 use tandem_api::replication::{BranchActivityJson, RehearsalJson, RehearsalState, RehearsalsJson, WouldHaveLostJson};
 use tandem_api::text::non_negative;
@@ -238,7 +239,7 @@ fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
         page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.");
     } else if !lost.lag_known {
         page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
-    } else if lost.problems.iter().any(|problem| problem.kind == "not_covered") {
+    } else if lost.problems.iter().any(|problem| ProblemKind::parse(&problem.kind) == ProblemKind::NotCovered) {
         page.toned(Tone::Warning, "A failover would have lost the indices of the leader that are not covered, besides any lag.");
     } else {
         let operations = counted(non_negative(lost.lag_operations), "operation");

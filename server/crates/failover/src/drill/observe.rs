@@ -56,7 +56,11 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
     };
     // What the leader has outside the group would be lost as well.
     let others = leader.findings.problems.iter().filter(|problem| !findings.problems.contains(problem));
-    findings.problems.iter().chain(others).for_each(|problem| assessment.add(problem.kind, &wording::plain(&problem.reason)));
+    findings
+        .problems
+        .iter()
+        .chain(others)
+        .for_each(|problem| assessment.add(problem.kind.readiness_word(), &wording::plain(&problem.reason)));
     Some(assessment)
 }
 

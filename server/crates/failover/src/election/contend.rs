@@ -72,6 +72,8 @@ struct Task<'a> {
     nodes: NodeConditions,
     /// Since when this cluster's voter could vote for it.
     free_since: Option<Instant>,
+    /// Since when promotions or rejoins have failed without a success.
+    failing_since: Option<Instant>,
     report: Report,
     /// The sending time of the last request that the witness has answered without a newer record.
     witness_asked: Option<Instant>,
@@ -94,6 +96,7 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
         situation: Situation::default(),
         lag: None,
         free_since: None,
+        failing_since: None,
         nodes: NodeConditions::new(),
         report: Report::default(),
         witness_asked: None,
@@ -334,6 +337,8 @@ impl<'a> Task<'a> {
                 {
                     log::warn!(group, step = ?job, error, "a failover step failed; retrying");
                 }
+                self.failing_since = failure.is_some().then(|| self.failing_since.unwrap_or(now));
+                self.report.failing_for = self.failing_since.map_or(Duration::ZERO, |since| now.saturating_duration_since(since));
                 self.report.failure = failure;
                 (job, 500)
             }

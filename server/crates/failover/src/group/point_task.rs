@@ -269,7 +269,7 @@ pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupPro
             heard: watched.heard.map(|(until, asked, age)| (until, age.saturating_add(clock::now().saturating_duration_since(asked)))),
             waiting_for: watched.waiting_for.clone(),
             failure: watched.failure.clone().or_else(|| watched.metadata_failure.clone()),
-            not_followed: attempts.into_iter().filter_map(|(_, attempt)| Some((attempt.follower_index, attempt.failure?))).collect(),
+            not_followed: attempts.into_values().filter_map(|attempt| Some((attempt.follower_index, attempt.failure?))).collect(),
         };
         all.insert(name.clone(), progress);
     }

@@ -86,6 +86,6 @@ impl World {
             None => PeerAnswer::NotPaired,
         };
         let reports = Observed::just_now(Ok(Reports { own: reports[site].clone()?, peer }));
-        Some(pair::combine(&self.sites[site], &*self.group(site)?, &reports, NOW_MILLIS))
+        Some(pair::combine(&self.sites[site], &*self.group(site)?, &reports, pair::Reader::Administrator, NOW_MILLIS))
     }
 }

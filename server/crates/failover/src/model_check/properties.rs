@@ -2,6 +2,7 @@
 
 use super::world::{ALIAS, NAMES, Network, PAIR, Promise, Site, World, identity, other};
 use std::sync::Arc;
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::{DataLoss, LossExtent, ProtectionState, ProtectionStatus};
 use tandem_state::{IndexMetadata, index_names};
 
@@ -37,6 +38,7 @@ pub(super) fn check(world: &World) -> Verdict {
             failover_happens(world, site)?;
         }
         state_is_true(world, status, &writable)?;
+        story_is_true(status, &writable)?;
     }
     if let [Some(east), Some(west)] = &statuses
         && world.is_linked()
@@ -109,6 +111,18 @@ fn state_is_true(world: &World, status: &ProtectionStatus, writable: &[Vec<Arc<I
     require(!(both_lead && world.is_linked()) || status.state == ProtectionState::SplitBrain, "a split brain is not reported")?;
     let has_to_heal = world.is_settled && world.needs_no_operator && world.network == Network::Whole;
     require(!has_to_heal || status.state == ProtectionState::Protected, &format!("the pair does not heal: {}", status.headline))
+}
+
+fn story_is_true(status: &ProtectionStatus, writable: &[Vec<Arc<IndexMetadata>>; 2]) -> Verdict {
+    if let Some(standby) = status.standby.as_ref().filter(|site| site.reachable == Some(false) && site.takes_writes == Some(false)) {
+        require(writable[usize::from(standby.name == NAMES[1])].is_empty(), "a silent cluster that is called fenced takes writes")?;
+    }
+
+    // No time passes in the model, so the other cluster has never been silent for long.
+    let has_ended = status.problems.iter().any(|problem| matches!(problem.kind, ProblemKind::NotPaired | ProblemKind::RemovalUnfinished));
+    let remedies = format!("{:?}", status.problems.iter().map(|problem| &problem.remedy).collect::<Vec<_>>());
+    let gives_up = ["dr remove", "lead-alone", "--accept-two-leaders"].iter().any(|words| remedies.contains(words));
+    require(has_ended || !gives_up, &format!("advice gives up a cluster at once: {remedies}"))
 }
 
 impl World {

@@ -4,4 +4,5 @@ pub mod followers;
 pub mod pair_status;
 pub mod promotions;
 pub mod readiness;
+pub(crate) mod silence;
 pub(crate) mod stream;

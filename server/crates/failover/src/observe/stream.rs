@@ -11,8 +11,14 @@ pub(crate) fn from_status(status: &ReplicationStatus) -> Stream {
     let mut stream = Stream { shards: details.shards.len(), is_copying, lag: details.lag, ..Stream::default() };
     for shard in &details.shards {
         match shard {
-            ShardStatus::Bootstrapping { failure, .. } => stream.copy_failure = stream.copy_failure.or_else(|| failure.clone()),
-            ShardStatus::Syncing { leader, .. } => stream.is_disconnected |= !leader.is_reachable,
+            ShardStatus::Bootstrapping { details, failure, .. } => {
+                stream.copied_shards += details.bytes_percent / 100.0;
+                stream.copy_failure = stream.copy_failure.or_else(|| failure.clone());
+            }
+            ShardStatus::Syncing { leader, .. } => {
+                stream.copied_shards += 1.0;
+                stream.is_disconnected |= !leader.is_reachable;
+            }
         }
     }
     stream
@@ -22,5 +28,11 @@ pub(crate) fn from_status(status: &ReplicationStatus) -> Stream {
 pub(crate) fn from_stats(stats: &FollowerStats) -> Stream {
     let operations = stats.leader_checkpoint - stats.follower_checkpoint;
     let lag = Some(Lag { operations, bytes: stats.bytes_behind, seconds: stats.seconds_behind });
-    Stream { shards: stats.shards as usize, is_disconnected: stats.unheard > 0, lag, ..Stream::default() }
+    Stream {
+        shards: stats.shards as usize,
+        copied_shards: stats.shards as f64,
+        is_disconnected: stats.unheard > 0,
+        lag,
+        ..Stream::default()
+    }
 }

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_api::pair_operations::PairOperationState::{self, Done, Planned, Running};
 use tandem_api::pair_operations::{FailoverRequest, PairOperation, SwitchoverRequest};
-use tandem_api::problem::Remedy;
+use tandem_api::problem::{Problem, Remedy, Severity, Subject};
 use tandem_api::text::counted;
 use tandem_common::units::format_time;
 use tandem_common::{Action, Context, Error, Result, wait_until};
@@ -32,9 +32,6 @@ const FAILOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const SWITCHOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long any other step of a switchover may wait. It is short, so that the leader does not change hours after the request.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
-/// The kinds of problem that a standby still has as the leader.
-const OUTLAST_FAILOVER: [&str; 8] =
-    ["disk_full", "disk_slow", "disk_stalled", "disk_failing", "read_only", "not_covered", "metadata_differs", "preflight_failed"];
 /// How long one request waits for a switchover.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 const FIRST_LEASE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -145,6 +142,7 @@ pub(super) async fn failover_here(
         accept_two_leaders: request.accept_two_leaders,
         ..GroupPromotion::default()
     };
+
     let promoted = admin::promote(services, context, &group.name, promotion).await?;
     let mut outcome = match mode {
         RunMode::DryRun => plan_failover(services, context, &state, group, &request, &promoted).await,
@@ -158,6 +156,7 @@ pub(super) async fn failover_here(
             response(&state, Done, event.map_or_else(|| format!("{here} took over."), |event| event.description))
         }
     };
+
     outcome.warnings.extend(
         promoted.indices.iter().filter_map(|index| Some(index.warning.as_ref()?.replace("this cluster", here))).collect::<BTreeSet<_>>(),
     );
@@ -194,12 +193,17 @@ async fn plan_failover(
     } else {
         plan.warnings.push(format!("Nothing stops {former}. If it runs or returns, both clusters may take writes until it has rejoined."));
     }
+
     if status.leader.reachable == Some(true) {
         plan.steps.push(format!("{here} catches up with {former} for at most {}.", format_time(FAILOVER_DRAIN_TIMEOUT)));
         plan.warnings.push(format!("{former} answers. `tandem dr switchover` changes the leader without any loss."));
     }
     plan.steps.push(format!("{here} opens {} for writes.", counted(promoted.indices.len() as u64, "index")));
-    let lasting = status.problems.iter().filter(|problem| problem.cluster == *here && OUTLAST_FAILOVER.contains(&problem.kind.as_str()));
+
+    // The standby will still have these as the leader.
+    let outlasts = |problem: &Problem| matches!(problem.kind.traits().subject, Subject::Cluster | Subject::Contents);
+    let lasting =
+        status.problems.iter().filter(|problem| problem.cluster == *here && problem.severity > Severity::Note && outlasts(problem));
     plan.warnings.extend(lasting.map(|problem| problem.message.clone()));
     PairOperation { data_loss: Some(status.data_loss), ..plan }
 }
@@ -220,6 +224,7 @@ pub(super) async fn switchover_here(
     if !group.is_followed() {
         return without_following(services, &state, group).await;
     }
+
     let switchover = OperationRequest {
         kind: Kind::Switchover,
         selection: Selection::Group(group.name.clone()),
@@ -257,6 +262,7 @@ async fn await_switchover(services: &CcrServices, context: &Context, group: &Gro
     let has_taken_over = state.followed_group(&group.name).is_err() && state.candidacy(&group.name).is_some_and(Candidacy::is_holder);
     let is_ended_by_takeover = has_taken_over && matches!(operation.outcome, Some(Outcome::Failed(_)));
     let leads = has_lease() || (is_ended_by_takeover && wait_until(LEASE_POLL_INTERVAL, FIRST_LEASE_TIMEOUT, has_lease).await);
+
     let outcome = match &operation.outcome {
         Some(Outcome::Done) => response(&state, Done, format!("{here} leads, and {former} is its standby.")),
         // The former leader was lost on the way, which does not undo what the operator has asked for.

@@ -4,7 +4,7 @@ pub mod requests;
 
 use crate::group::{delay, late_writes, synchronous};
 use crate::observe::readiness;
-use crate::observe::{pair_status, stream};
+use crate::observe::{pair_status, silence, stream};
 use crate::peers::split_brain;
 use crate::recovery::deleted;
 use crate::{drill, election, group, switchover};
@@ -29,6 +29,7 @@ pub fn start(services: &CcrServices) {
     deleted::start(services);
     readiness::start_keeping(services);
     pair_status::start(services);
+    silence::start(services);
     split_brain::start(services);
     election::replaced_leader::start(services);
     drill::start(services);

@@ -14,7 +14,7 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
     let phases = Phase::ALL.iter().map(|&phase| (labels(&[("state", phase.as_str())]), u8::from(phase == status.phase)));
     write_series(&mut text, "tandem_archive_state", "gauge", "1 for the state that the archive is in.", phases);
     let problems = status::problems(&status, &services.cluster.state().cluster_name, clock::wall_millis());
-    let problems = problems.iter().map(|problem| (labels(&[("kind", &problem.kind), ("severity", problem.severity.as_str())]), 1));
+    let problems = problems.iter().map(|problem| (labels(&[("kind", problem.kind.as_str()), ("severity", problem.severity.as_str())]), 1));
     write_series(&mut text, "tandem_archive_problem", "gauge", "1 for each problem that the archive has.", problems);
     let started = status.config.iter().filter(|config| config.is_on).map(|config| (labels(&[("repository", &config.repository)]), 1));
     write_series(&mut text, "tandem_archive_repository", "gauge", "1 for the repository of an archive that is started.", started);

@@ -7,13 +7,15 @@ use crate::monitor::prometheus::{labels, write_series};
 use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use tandem_action::monitor::remote_info::RemoteInfo;
+use tandem_api::problem::ProblemKind;
 use tandem_bridge::push::{self, Overview};
 use tandem_common::{Action, Context, Result};
 use tandem_failover::election;
 use tandem_failover::group::synchronous::PartStatus;
 use tandem_failover::observe::followers::{self, Follower};
-use tandem_failover::observe::readiness::{self, LeaderReadiness, Problem};
+use tandem_failover::observe::readiness::{self, LeaderReadiness};
 use tandem_following::CcrServices;
 use tandem_following::rule_progress::RuleStats;
 use tandem_following::stats::{self, CopyingStats, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
@@ -132,14 +134,16 @@ impl Text {
 
     /// Writes the readiness for each leader, under an empty `group`, and for each of its groups.
     fn readiness(&mut self, leaders: &[LeaderReadiness]) {
-        let (mut ready, mut problems) = (Vec::new(), Vec::new());
+        let words: BTreeSet<&str> = ProblemKind::ALL.iter().filter_map(|kind| kind.traits().readiness_word).collect();
+        let mut ready = Vec::new();
+        let mut problems = Vec::new();
         for leader in leaders {
             let groups = leader.groups.iter().map(|group| (group.name.as_str(), &group.findings, group.findings.is_ready()));
             for (group, findings, is_ready) in std::iter::once(("", &leader.findings, leader.is_ready())).chain(groups) {
                 let alias = findings.leader_alias.as_str();
                 ready.push((labels(&[("leader_alias", alias), ("group", group)]), u8::from(is_ready).to_string()));
-                problems.extend(Problem::KINDS.map(|kind| {
-                    let count = findings.problems.iter().filter(|problem| problem.kind == kind).count();
+                problems.extend(words.iter().map(|kind| {
+                    let count = findings.problems.iter().filter(|problem| problem.kind.readiness_word() == *kind).count();
                     (labels(&[("leader_alias", alias), ("group", group), ("kind", kind)]), count.to_string())
                 }));
             }

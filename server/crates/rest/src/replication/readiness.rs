@@ -4,6 +4,7 @@ use crate::framework::routes::Route;
 use crate::framework::typed::Json;
 use crate::{App, Call};
 use http::Method;
+use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
     DifferencesJson, FailedTrialJson, FindingsJson, GroupReadinessJson, LastKnownJson, LeaderReadinessJson, ProblemJson, ReadinessJson,
     ReadinessLagJson, RetiredNameJson, StandbyReadinessJson, TakeoverJson, TrialsJson,
@@ -95,8 +96,12 @@ fn in_plain_words(problems: &[(String, String)]) -> Vec<ProblemJson> {
 fn findings_json(findings: &Findings) -> FindingsJson {
     // The other kinds keep the reasons that earlier releases gave.
     let problem = |Problem { kind, reason, .. }: &Problem| ProblemJson {
-        kind: (*kind).to_owned(),
-        reason: if matches!(*kind, "rejoin" | "trial") { plain(reason) } else { reason.clone() },
+        kind: kind.readiness_word().to_owned(),
+        reason: if matches!(kind, ProblemKind::RejoinBlocked | ProblemKind::PreflightFailed | ProblemKind::PreflightMissing) {
+            plain(reason)
+        } else {
+            reason.clone()
+        },
     };
     let of_kind = |(kind, differences): (String, Differences)| (kind, differences_json(differences));
     FindingsJson {

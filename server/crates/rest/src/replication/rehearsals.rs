@@ -6,6 +6,7 @@ use crate::framework::typed::{AcknowledgedJson, Json};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
+use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
     BranchActivityJson, BranchJson, RehearsalFailedTrialJson, RehearsalJson, RehearsalProblemJson, RehearsalScheduleJson, RehearsalState,
     RehearsalTrialsJson, RehearsalsJson, TriedJson, WouldHaveLostJson,
@@ -157,7 +158,7 @@ fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLos
         at: iso_time(assessment.at_millis),
         leader_reachable: assessment.is_reachable,
         acknowledged_writes: !assessment.is_lag_known
-            || assessment.problems.iter().any(|(kind, _)| kind == "not_covered")
+            || ProblemKind::NotCovered.is_among(&assessment.problems)
             || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
         lag_known: assessment.is_lag_known,
         lag_operations: assessment.lag_operations,

@@ -12,6 +12,7 @@ use crate::progress;
 use crate::words::{counted, parse_name, quoted};
 use serde_json::{Map, Value};
 use std::process::ExitCode;
+use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::{LostListJson, LostNodeJson, LostPageJson, LostPurgeJson, LostReplayJson};
 use tandem_common::Result;
 
@@ -103,7 +104,9 @@ impl Lost {
         let listing: LostListJson = call_new(api, "GET", &path_of(None), None).await?;
         let pending_of = |index: &str| listing.indices.iter().find(|one| one.index == index).map_or(0, |one| one.pending);
         match self.verb.as_ref().unwrap_or(&Verb::List) {
-            Verb::List => Ok(finish(output, &listing, &listing.failures, pages::listing(api, &listing))),
+            Verb::List => {
+                Ok(finish(output, &listing, &listing.failures, pages::listing(api, &listing, are_unacknowledged(api, &listing).await)))
+            }
             Verb::Definitions => {
                 output.print(&listing, &pages::definitions(api, &listing.definitions));
                 Ok(ExitCode::SUCCESS)
@@ -206,6 +209,12 @@ impl Replay {
     }
 }
 
+/// Whether the status proves that no client was told of the pending writes. Without a status they count as lost.
+async fn are_unacknowledged(api: &Api, listing: &LostListJson) -> bool {
+    listing.indices.iter().any(|one| one.pending > 0)
+        && matches!(ProtectionStatus::fetch(api).await, Ok(Some(status)) if status.has_only_unacknowledged_writes())
+}
+
 /// Adds the command that shows the lost writes of a cluster, if any wait for a person.
 pub(super) async fn add_reminder(api: &Api, page: &mut Page) {
     let Ok(listing) = api.read::<LostListJson>(&path_of(None)).await else {
@@ -215,7 +224,8 @@ pub(super) async fn add_reminder(api: &Api, page: &mut Page) {
     let writes: u64 = listing.indices.iter().map(|one| one.pending).sum();
     let definitions = listing.definitions.len() as u64;
     if writes + definitions > 0 {
-        let (writes, definitions) = (counted(writes, "lost write"), counted(definitions, "definition"));
+        let writes = counted(writes, if are_unacknowledged(api, &listing).await { "unacknowledged write" } else { "lost write" });
+        let definitions = counted(definitions, "definition");
         page.toned(Tone::Warning, &format!("{writes} and {definitions} can be brought back: {}", api.command("dr lost-writes")));
     }
     pages::add_retired(page, api, &listing);

@@ -6,6 +6,7 @@ pub use polled::last_polled;
 pub(crate) use polled::start;
 pub use tandem_protection::site::ArchiveReport;
 
+use super::silence;
 use crate::observe::readiness;
 use crate::peers::{self, calls, calls::GetSiteReport};
 use futures::future::BoxFuture;
@@ -16,8 +17,8 @@ use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_protection::observations::Observed;
-use tandem_protection::pair::{self, PeerAnswer, Reports};
-use tandem_protection::site::{self, ReportPurpose, SiteReport};
+use tandem_protection::pair::{self, PeerAnswer, Reader, Reports};
+use tandem_protection::site::{self, ReportPurpose, SetAsideWrites, SiteReport};
 use tandem_security::access;
 use tandem_state::groups::{Group, Peer};
 
@@ -56,16 +57,16 @@ async fn archive_report(services: &CcrServices) -> ArchiveReport {
 #[tandem_common::boxed]
 pub async fn get(services: &CcrServices, context: &Context) -> ProtectionStatus {
     let reports = Observed::just_now(collect(services, ReportPurpose::Request).await);
-    let status = match combine(services, &reports) {
+    let reader = if access::is_unlimited(&services.access, context) { Reader::Administrator } else { Reader::Limited };
+    match combine(services, &reports, reader) {
         Some(status) => status,
-        None => pair::without_pair(&services.cluster.state(), archive_report(services).await),
-    };
-    if access::is_unlimited(&services.access, context) { status } else { pair::withhold_details(status) }
+        None => pair::without_pair(&services.cluster.state(), archive_report(services).await, reader),
+    }
 }
 
-fn combine(services: &CcrServices, reports: &Observed<Reports>) -> Option<ProtectionStatus> {
+fn combine(services: &CcrServices, reports: &Observed<Reports>, reader: Reader) -> Option<ProtectionStatus> {
     let state = services.cluster.state();
-    Some(pair::combine(&state, state.standby_group()?, reports, clock::wall_millis()))
+    Some(pair::combine(&state, state.standby_group()?, reports, reader, clock::wall_millis()))
 }
 
 /// The two reports are not of one instant, so both clusters can seem to lead around a switchover, and every rollover looks like a
@@ -78,12 +79,13 @@ async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Repor
     let mut was_split = false;
     loop {
         let both_report = reports.outcome.as_ref().is_ok_and(|reports| matches!(reports.peer, PeerAnswer::Report(_)));
-        let Some(status) = combine(services, &reports) else { return reports.outcome };
+        let Some(status) = combine(services, &reports, Reader::Administrator) else { return reports.outcome };
         let is_split = status.state == ProtectionState::SplitBrain;
         let asks_again = if is_split { !was_split } else { pair::may_be_transient(&status) && clock::now() + pause < settled_at };
         if !both_report || !asks_again {
             return reports.outcome;
         }
+
         was_split |= is_split;
         clock::sleep(pause).await;
         pause += SETTLE_PAUSE;
@@ -98,7 +100,15 @@ async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Repor
 async fn collect_once(services: &CcrServices, purpose: ReportPurpose) -> Result<Reports> {
     let Some(group) = services.cluster.state().standby_group().cloned() else { return tandem_protection::observations::not_asked() };
     let (own, peer) = tokio::join!(own_report(services, &group, purpose), ask_peer(services, &group, purpose));
-    Ok(Reports { own: own?, peer })
+    let own = own?;
+    if matches!(peer, PeerAnswer::Unreachable(_)) {
+        return Ok(Reports { own, peer });
+    }
+
+    // The other cluster may have returned since the last poll, and then no advice may give it up.
+    silence::end(services, &group.peer);
+    let own = if own.may_give_up_peer { own_report(services, &group, purpose).await? } else { own };
+    Ok(Reports { own, peer })
 }
 
 #[tandem_common::boxed]
@@ -113,21 +123,26 @@ async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpos
         ReportPurpose::Request => readiness::observe_now(services, &context, group).await,
         ReportPurpose::Metrics => readiness::observe_for_poll(services, &context, group).await,
     };
+
     let state = services.cluster.state();
     let mut report = site::report(&state, state.group(&group.name)?, &seen, archive);
     report.add_faulty_disks(&state, group, services.cluster.faulty_disks().into_values());
     report.add_full_disks(&state, group, &nodes);
-    report.add_lost_writes(&state, group, lost_writes.unwrap_or(0));
+    if let Some(set_aside) = lost_writes {
+        report.add_lost_writes(&state, group, set_aside);
+    }
     Ok(report)
 }
 
 /// Counting reads their files, and only gives a note. So the metrics skip it, and a request does not wait long.
-async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose: ReportPurpose) -> Option<u64> {
+async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose: ReportPurpose) -> Option<SetAsideWrites> {
     if purpose == ReportPurpose::Metrics {
         return None;
     }
     let listing = clock::timeout(LOST_WRITES_TIMEOUT, crate::recovery::lost_writes::list(services, context)).await?.ok()?;
-    Some(listing.indices.values().map(|index| index.counts.pending).sum())
+    let pending = || listing.indices.values().filter(|index| index.counts.pending > 0);
+    let first_saved_millis = pending().filter_map(|index| index.first_pending_millis).min()?;
+    Some(SetAsideWrites { pending: pending().map(|index| index.counts.pending).sum(), first_saved_millis })
 }
 
 #[tandem_common::boxed]
@@ -148,6 +163,7 @@ async fn ask_peer(services: &CcrServices, group: &Group, purpose: ReportPurpose)
         }
         Ok(_) => {}
     }
+
     let call = calls::call(services, (remote.alias(), &group.peer), GetSiteReport(group.name.clone(), purpose), REPORT_TIMEOUT);
     match clock::timeout(REPORT_TIMEOUT, call).await {
         Some(Ok(Some(report))) => PeerAnswer::Report(report),

@@ -7,7 +7,7 @@ use tandem_common::Result;
 use tandem_common::env::clock::{self, Instant};
 use tandem_following::CcrServices;
 use tandem_protection::observations::{Observed, not_asked};
-use tandem_protection::pair::Reports;
+use tandem_protection::pair::{Reader, Reports};
 use tokio::sync::watch;
 
 /// How long the first scrape waits for the first poll.
@@ -39,5 +39,5 @@ pub async fn last_polled(services: &CcrServices) -> Option<ProtectionStatus> {
     clock::timeout(FIRST_POLL_WAIT, async { polls.wait_for(Option::is_some).await.is_ok() }).await;
     let last = polls.borrow().clone();
     let (asked, outcome) = last.unwrap_or_else(|| (clock::now(), not_asked()));
-    super::combine(services, &Observed { outcome, age: clock::now().saturating_duration_since(asked) })
+    super::combine(services, &Observed { outcome, age: clock::now().saturating_duration_since(asked) }, Reader::Administrator)
 }

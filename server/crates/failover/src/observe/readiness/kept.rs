@@ -6,11 +6,11 @@
 use super::{ACTION, ASK_LIMIT, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, last_seen, leaders_of, members, missing};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tandem_api::problem::ProblemKind;
 use tandem_common::env::clock;
 use tandem_common::{Context, feature_level, log};
 use tandem_following::CcrServices;
 use tandem_protection::findings::describe_not_followed;
-use tandem_protection::replica::DISCONNECTED;
 use tandem_security::access;
 use tandem_state::command::Command;
 use tandem_state::command::promotions::PromotionCommand;
@@ -59,11 +59,12 @@ impl Look {
 /// nodes one by one, so the last look often finds some. Pure.
 fn to_keep(findings: &Findings, not_covered: &[String], at_millis: i64) -> LastReadiness {
     let mut not_followed = findings.not_followed.clone();
-    not_followed.retain(|_, why| why != DISCONNECTED);
-    let others = findings.problems.iter().filter(|problem| problem.kind != "not_followed");
-    let mut problems: Vec<(String, String)> = others.map(|problem| (problem.kind.to_owned(), problem.reason.clone())).collect();
+    not_followed.retain(|index, _| !findings.disconnected.contains(index));
+    let others = findings.problems.iter().filter(|problem| problem.kind != ProblemKind::NotFollowed);
+    let mut problems: Vec<(String, String)> =
+        others.map(|problem| (problem.kind.readiness_word().to_owned(), problem.reason.clone())).collect();
     if !not_followed.is_empty() {
-        problems.push(("not_followed".to_owned(), describe_not_followed(&not_followed, not_followed.len())));
+        problems.push((ProblemKind::NotFollowed.readiness_word().to_owned(), describe_not_followed(&not_followed, not_followed.len())));
     }
     LastReadiness {
         at_millis,
@@ -75,9 +76,21 @@ fn to_keep(findings: &Findings, not_covered: &[String], at_millis: i64) -> LastR
     }
 }
 
+/// Whether both have the same findings. Figures that change with every poll do not count, nor do the reasons that may quote them. Pure.
+fn agree(one: &LastReadiness, other: &LastReadiness) -> bool {
+    let is_same = |((kind, reason), (other_kind, other_reason)): (&(String, String), &(String, String))| {
+        let has_stable_reason = matches!(ProblemKind::parse(kind), ProblemKind::NotCovered | ProblemKind::MetadataDiffers);
+        kind == other_kind && (reason == other_reason || !has_stable_reason)
+    };
+    one.problems.len() == other.problems.len()
+        && one.problems.iter().zip(&other.problems).all(is_same)
+        && one.not_covered == other.not_covered
+        && one.not_followed.keys().eq(other.not_followed.keys())
+}
+
 /// Whether a look is worth a commit. Pure.
 fn is_news(found: &LastReadiness, kept: Option<&LastReadiness>) -> bool {
-    kept.is_none_or(|kept| !kept.agrees_with(found) || kept.at_millis.abs_diff(found.at_millis) >= RENEWAL_MILLIS)
+    kept.is_none_or(|kept| !agree(kept, found) || kept.at_millis.abs_diff(found.at_millis) >= RENEWAL_MILLIS)
 }
 
 /// Returns the pause between two polls of this many indices.
@@ -112,8 +125,8 @@ async fn look(services: &CcrServices, newest: &mut BTreeMap<String, LastReadines
     for Look { key, found, .. } in &looks {
         let Some(kept) = state.last_readiness.get(key) else { continue };
         if let Some(found) = found {
-            newest.extend(kept.agrees_with(found).then(|| (key.clone(), found.clone())));
-        } else if let Some(last) = newest.get(key).filter(|last| last.at_millis > kept.at_millis && kept.agrees_with(last)) {
+            newest.extend(agree(kept, found).then(|| (key.clone(), found.clone())));
+        } else if let Some(last) = newest.get(key).filter(|last| last.at_millis > kept.at_millis && agree(kept, last)) {
             changes.insert(key.clone(), Some(last.clone()));
         }
     }
@@ -196,6 +209,8 @@ pub(super) async fn complete_group(
 mod tests {
     use super::*;
 
+    const DISCONNECTED: &str = "does not reach its leader index";
+
     #[test]
     fn the_lag_is_kept_in_milliseconds() {
         let mut findings = Findings::default();
@@ -207,8 +222,9 @@ mod tests {
     fn a_look_is_committed_for_new_findings_or_after_a_minute_and_not_for_a_figure() {
         let look = |behind: u32, why: &str, not_covered: &[String], at_millis| {
             let mut findings = Findings { not_followed: [("a".to_owned(), why.to_owned())].into(), ..Findings::default() };
-            findings.add("lag", format!("this cluster is {behind} s behind"));
-            findings.add("not_followed", format!("[a] {why}"));
+            findings.disconnected.extend((why == DISCONNECTED).then(|| "a".to_owned()));
+            findings.add(ProblemKind::FollowerLag, format!("this cluster is {behind} s behind"));
+            findings.add(ProblemKind::NotFollowed, format!("[a] {why}"));
             to_keep(&findings, not_covered, at_millis)
         };
         let kept = look(40, DISCONNECTED, &[], 0);

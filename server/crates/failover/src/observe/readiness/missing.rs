@@ -2,17 +2,13 @@
 
 use super::{Findings, GroupReadiness, LAG_MAX, LeaderReadiness, of_cluster};
 use crate::group::late_writes;
+use tandem_api::problem::{ProblemKind, Subject};
 use tandem_common::{Context, units, wording};
 use tandem_following::{CcrServices, roles};
 use tandem_protection::findings::{describe_not_followed, named};
 use tandem_security::access;
 use tandem_state::groups::Group;
 use tandem_state::last_readiness::LastReadiness;
-
-/// The kinds of problem that are about the failover itself, and not about what a cluster has after it.
-const ABOUT_FAILOVER: [&str; 4] = ["takeover", "rejoin", "forwarding", "connection"];
-/// The kinds that a switchover ends, because it takes every write.
-const ABOUT_WRITES: [&str; 2] = ["lag", "synchronous"];
 
 /// Fills in [`Findings::last_known`], [`Findings::late_writes`] and [`Findings::will_be_missing`] of a group.
 pub(super) fn add_to_group(services: &CcrServices, context: &Context, found: &mut GroupReadiness) {
@@ -46,19 +42,26 @@ fn add(services: &CcrServices, context: &Context, key: &str, late_writes: Option
 fn sentences(findings: &Findings) -> Vec<String> {
     match &findings.last_known {
         Some(kept) => {
-            let (time, problems) = (units::iso_time(kept.at_millis), kept.problems.iter());
-            problems
-                .filter(|(kind, _)| !ABOUT_FAILOVER.contains(&kind.as_str()) && kind != late_writes::KIND)
+            let time = units::iso_time(kept.at_millis);
+            let is_missing = |kind: ProblemKind| kind.traits().subject != Subject::Failover && kind != ProblemKind::LateWrites;
+            kept.problems
+                .iter()
+                .filter(|(word, _)| is_missing(ProblemKind::parse(word)))
                 .map(|(_, reason)| format!("{reason} (as of {time})"))
                 .collect()
         }
-        None if findings.is_reachable => reasons(findings, &ABOUT_FAILOVER),
+        None if findings.is_reachable => reasons(findings, &[Subject::Failover]),
         None => vec![format!("it is not known what [{}] has: it does not answer, and no readiness was kept", findings.leader_alias)],
     }
 }
 
-fn reasons(findings: &Findings, except: &[&str]) -> Vec<String> {
-    findings.problems.iter().filter(|problem| !except.contains(&problem.kind)).map(|problem| wording::plain(&problem.reason)).collect()
+fn reasons(findings: &Findings, except: &[Subject]) -> Vec<String> {
+    findings
+        .problems
+        .iter()
+        .filter(|problem| !except.contains(&problem.kind.traits().subject))
+        .map(|problem| wording::plain(&problem.reason))
+        .collect()
 }
 
 /// Takes out what a user with limited permissions may not see. The kept reasons were written for an administrator.
@@ -67,10 +70,12 @@ pub(crate) fn withhold(kept: &mut LastReadiness, is_shown: &dyn Fn(&str) -> bool
     kept.not_covered.retain(|index| is_shown(index));
     kept.not_followed.retain(|index, _| is_shown(index));
     for (kind, reason) in &mut kept.problems {
-        *reason = match kind.as_str() {
-            "lag" | "synchronous" | late_writes::KIND => continue,
-            "not_covered" if not_covered > 0 => format!("indices of the leader had no follower: {}", named(&kept.not_covered, not_covered)),
-            "not_followed" if not_followed > 0 => describe_not_followed(&kept.not_followed, not_followed),
+        *reason = match ProblemKind::parse(kind) {
+            ProblemKind::FollowerLag | ProblemKind::NotInSync | ProblemKind::LateWrites => continue,
+            ProblemKind::NotCovered if not_covered > 0 => {
+                format!("indices of the leader had no follower: {}", named(&kept.not_covered, not_covered))
+            }
+            ProblemKind::NotFollowed if not_followed > 0 => describe_not_followed(&kept.not_followed, not_followed),
             _ => format!("there was a problem of the kind [{kind}], whose reason only an administrator sees"),
         };
     }
@@ -85,9 +90,7 @@ pub async fn missing_after_promotion(services: &CcrServices, context: &Context, 
 /// As [`missing_after_promotion`], for a switchover.
 #[tandem_common::boxed]
 pub(crate) async fn missing_after_switchover(services: &CcrServices, context: &Context, alias: &str, group: Option<&str>) -> Vec<String> {
-    gather(&of_cluster(services, context, LAG_MAX).await, alias, group, |findings| {
-        reasons(findings, &[&ABOUT_FAILOVER[..], &ABOUT_WRITES].concat())
-    })
+    gather(&of_cluster(services, context, LAG_MAX).await, alias, group, |findings| reasons(findings, &[Subject::Failover, Subject::Writes]))
 }
 
 /// Returns what `say` says of a group and of its leader, each sentence once. Pure.

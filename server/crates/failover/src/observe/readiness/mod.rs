@@ -189,7 +189,7 @@ async fn check_leader(
         if is_shown(&group.local_pattern()) {
             groups.push(checked);
         } else if let Some(problem) = checked.findings.problems.first() {
-            findings.add(problem.kind, "a group that this user may not see is not ready".into());
+            findings.add(problem.kind.clone(), "a group that this user may not see is not ready".into());
         }
     }
     LeaderReadiness { findings, not_covered, groups }

@@ -3,7 +3,7 @@
 use super::{ACTION, ASK_LIMIT, members, survey, trials};
 use crate::election;
 use crate::group::synchronous;
-use crate::observe::stream;
+use crate::observe::{silence, stream};
 use std::collections::BTreeMap;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, join_in_batches};
@@ -58,10 +58,16 @@ pub(crate) async fn observe_peer(services: &CcrServices, context: &Context, grou
         let is_reachable = listed.as_ref().is_ok_and(|(peer, _)| peer.uuid == group.peer.uuid);
         let election = election::report(services, &group.name, (!is_reachable).then_some(arrived)).await;
         let leader = Observed::just_now(listed.map(|(peer, listed)| Survey::from_listing(peer, listed.indices)));
-        return Observations { leader, election, ..Observations::new(clock::wall_millis(), election::lease(services, &group.name)) };
+        return Observations { leader, election, ..local(services, group) };
     }
     let (links, election) = tokio::join!(synchronous::links(services, context, group), election::report(services, &group.name, None));
-    Observations { links, election, ..Observations::new(clock::wall_millis(), election::lease(services, &group.name)) }
+    Observations { links, election, ..local(services, group) }
+}
+
+/// Returns what this node knows without asking anybody.
+fn local(services: &CcrServices, group: &Group) -> Observations<'static> {
+    let lease = election::lease(services, &group.name);
+    Observations { peer_silence: silence::duration(services, &group.peer), ..Observations::new(clock::wall_millis(), lease) }
 }
 
 /// Adds to the answer of a group's leader what the nodes of this cluster report.
@@ -82,7 +88,7 @@ pub(super) async fn follower(
         Source::Leader(_) | Source::Poll(..) | Source::LastHeard(_) => None,
     };
     let election = election::report(services, &group.name, since).await;
-    Observations { leader, preflight, streams, election, ..Observations::new(clock::wall_millis(), election::lease(services, &group.name)) }
+    Observations { leader, preflight, streams, election, ..local(services, group) }
 }
 
 /// Returns what the primaries of these followers report.

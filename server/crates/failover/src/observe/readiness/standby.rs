@@ -78,6 +78,6 @@ pub(crate) async fn answer_leader(services: &CcrServices, caller: &Peer, name: &
         return Err(Error::illegal_argument(format!("cluster [{here}] does not follow replication group [{name}] of [{there}]")));
     }
     let found = of_group(services, &Context::background(ACTION), name, LAG_MAX).await?;
-    let problems = found.findings.problems.into_iter().map(|problem| (problem.kind.to_owned(), problem.reason));
+    let problems = found.findings.problems.into_iter().map(|problem| (problem.kind.readiness_word().to_owned(), problem.reason));
     Ok(Verdict { problems: problems.collect(), only_in_standby: found.only_in_standby })
 }
