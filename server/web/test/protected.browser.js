@@ -104,7 +104,7 @@ pairTest("a pause of one member says that it pauses the group, and asks", async 
   await screenshot(page, "pause");
   assert.equal((await west.get(`${API}/_group/standby`)).paused, false);
   await dialogButton(page, "Pause the whole group").click();
-  await seeHeadline(page, /^Unprotected: the group standby is paused/);
+  await seeHeadline(page, /^Unprotected: the replication is paused/);
   await row.getByRole("button", { name: "Resume" }).click();
   await seeHeadline(page, /^Protected/);
 });
@@ -157,9 +157,7 @@ pairTest("a leader that is lost during maintenance is failed over by hand", asyn
   await seeSite(page, "Leader", "west");
   await seeRole(page, "Leader");
   await region(page, "Events").getByText("Manual failover", { exact: true }).waitFor();
-  await region(page, "Newest leader change").getByRole("heading", { name: "west took over" }).waitFor();
-  const [change, headline] = await Promise.all(["Newest leader change", "Summary"].map((name) => region(page, name).boundingBox()));
-  assert.ok(change && headline && change.y < headline.y && headline.y + headline.height < 768 / 2);
+  await seeHeadline(page, /^west took over \d+ s ago and takes writes\./);
   await checkLooks(page, "status-failed-over");
   await write(west, "notes", "meanwhile");
 

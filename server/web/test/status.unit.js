@@ -3,8 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failoverLabel, roleLabel, toneFor } from "../src/status/labels.js";
-import { isAftermath } from "../src/status/leader-change.js";
+import { failoverLabel, pairTone, roleLabel, toneFor } from "../src/status/labels.js";
 import { isSamePlan, readStatus, runOperation } from "../src/status/requests.js";
 
 /** @type {import("../src/status/types.js").PairOperation} */
@@ -23,17 +22,11 @@ test("the role is that of the cluster that answers, and none outside a pair", ()
   assert.equal(roleLabel({ ...pair, group: null, standby: null }), undefined);
 });
 
-test("a leader change goes above the headline only while it explains the present", () => {
-  const events = [{ at_millis: 0, kind: "automatic_failover", leader: "west", lossless: true, description: "" }];
-  /** @type {Parameters<typeof isAftermath>[0]} */
-  const status = { state: "unprotected", leader: site("west", true), events };
-  assert.equal(isAftermath(status, 20_000), true);
-  assert.equal(isAftermath(status, 86_400_000), false);
-  assert.equal(isAftermath({ ...status, state: "protected" }, 20_000), false);
-  assert.equal(isAftermath({ ...status, state: "split_brain" }, 20_000), false);
-  assert.equal(isAftermath({ ...status, leader: site("west", false) }, 20_000), false);
-  assert.equal(isAftermath({ ...status, leader: site("east", true) }, 20_000), false);
-  assert.equal(isAftermath({ ...status, events: [] }, 20_000), false);
+test("a pair that recovers is not red while it takes writes", () => {
+  /** @type {(phase: string | undefined, takesWrites: boolean) => string} */
+  const tone = (phase, takesWrites) => pairTone({ state: "unprotected", phase, leader: site("west", takesWrites) });
+  assert.deepEqual([tone("failed_over", true), tone("rejoining", true), tone("switching_over", false)], ["warn", "info", "info"]);
+  assert.deepEqual([tone("failed_over", false), tone("standby_down", true), tone(undefined, true)], ["bad", "bad", "bad"]);
 });
 
 test("a note, and what is unknown, missing or new, are neutral", () => {

@@ -3,7 +3,7 @@
 
 import { dateTime, plural } from "../lib/format.js";
 import { conditionOf } from "../shell/fleet.js";
-import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
+import { NO_ASSESSMENT, pairTone, toneFor, worstFirst } from "../status/labels.js";
 import { missingOf, outlookOf, some } from "./missing.js";
 import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
 
@@ -90,7 +90,7 @@ function operationReport(model, running) {
 /** @type {(model: Model) => Summary[]} */
 function pairReports({ pairs }) {
   return pairs.map(({ status }) => ({
-    tone: toneFor(status.state),
+    tone: pairTone(status),
     title: status.headline,
     text: `Reported by ${status.answered_by}`,
     status,

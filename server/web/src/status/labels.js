@@ -27,6 +27,18 @@ export const WORST_FIRST = ["bad", "warn", "muted", "info", "ok"];
 /** @param {string} [word] the state of a pair, a health, or a severity */
 export const toneFor = (word = "unknown") => TONES[word] ?? "muted";
 
+/**
+ * A pair that recovers as it was built to is not protected, but it is no emergency either.
+ *
+ * @param {Pick<PairStatus, "state" | "phase" | "leader">} status
+ * @returns {Tone}
+ */
+export function pairTone({ state, phase, leader }) {
+  if (phase === "switching_over") return "info";
+  if (leader.takes_writes && (phase === "rejoining" || phase === "catching_up")) return "info";
+  return leader.takes_writes && phase === "failed_over" ? "warn" : toneFor(state);
+}
+
 /** @type {(one: {tone: Tone}, other: {tone: Tone}) => number} */
 export const worstFirst = (one, other) => WORST_FIRST.indexOf(one.tone) - WORST_FIRST.indexOf(other.tone);
 

@@ -9,7 +9,7 @@ import { Demo } from "../replication/demo.jsx";
 import { Badge, Empty, Panel } from "../ui/index.js";
 import { Actions } from "./actions.jsx";
 import { Headline } from "./headline.jsx";
-import { failoverLabel, labelFor, lossLabel, toneFor } from "./labels.js";
+import { failoverLabel, labelFor, lossLabel, pairTone } from "./labels.js";
 import { OperationDialog } from "./operation-dialog.jsx";
 import { PairHeadline } from "./pair-headline.jsx";
 import { Problems, Sentence } from "./problems.jsx";
@@ -33,13 +33,9 @@ function Page({ cluster, fleet, onPairKnown }) {
     <div class="pair-status">
       <PairHeadline status={status}>
         {status ? (
-          <Headline
-            tone={toneFor(status.state)}
-            title={status.headline}
-            text={`Reported by ${status.answered_by} at ${dateTime(receivedAt)}`}
-          >
+          <Headline tone={pairTone(status)} title={status.headline} text={`Reported by ${status.answered_by} at ${dateTime(receivedAt)}`}>
             <a class="button" href={href("replication")}>
-              {isAlone ? "Set up replication" : "Groups, rules and connections"}
+              {isAlone ? "Set up replication" : "Indices and connections"}
             </a>
           </Headline>
         ) : (

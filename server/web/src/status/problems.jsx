@@ -11,15 +11,27 @@ import { toneFor } from "./labels.js";
 /** @param {{problems: Problem[]}} props */
 export function Problems({ problems }) {
   if (!problems.length) return null;
+  const causes = problems.filter((problem) => !problem.caused_by);
+  /** @param {number} position */
+  const effectsOf = (position) => {
+    const { kind } = causes[position];
+    const isFirstOfKind = causes.findIndex((cause) => cause.kind === kind) === position;
+    return isFirstOfKind ? problems.filter((effect) => effect.caused_by === kind) : [];
+  };
   return (
     <Panel title="Problems">
       <ul class="entries">
-        {problems.map(({ kind, cluster, severity, message, remedy }) => (
+        {causes.map(({ kind, cluster, severity, message, remedy }, position) => (
           <li key={`${cluster} ${kind} ${message}`}>
             <div class="grow remedy">
               <p>
                 <Badge tone={toneFor(severity)}>{severity}</Badge> <strong>{message}</strong>
               </p>
+              {effectsOf(position).map((effect) => (
+                <p key={effect.message} class="muted">
+                  As a result, {effect.message}.
+                </p>
+              ))}
               <Advice remedy={remedy} />
             </div>
           </li>

@@ -3,7 +3,7 @@
 
 import { plural } from "../lib/format.js";
 import { Badge, Icon } from "../ui/index.js";
-import { toneFor } from "./labels.js";
+import { pairTone } from "./labels.js";
 
 /** @import { PairSite, PairStatus } from "./types.js" */
 
@@ -18,7 +18,7 @@ export function Sites({ status }) {
       <div class="pair">
         <SiteCard title="Leader" site={leader} isHere={leader.name === here} text={describeWrites(leader, "Takes no writes")} />
         <div class="flows">
-          <div class={`flow ${state === "unknown" ? "idle" : toneFor(state)} ${state === "protected" ? "moving" : ""}`}>
+          <div class={`flow ${state === "unknown" ? "idle" : pairTone(status)} ${state === "protected" ? "moving" : ""}`}>
             <strong>{isCut ? "Interrupted" : mode}</strong>
             <span class="wire">
               <Icon name="right" />
@@ -53,7 +53,8 @@ export function Sites({ status }) {
  * @param {PairSite} site
  * @param {string} withoutWrites
  */
-function describeWrites({ takes_writes: takesWrites }, withoutWrites) {
+function describeWrites({ takes_writes: takesWrites, reachable }, withoutWrites) {
+  if (takesWrites === false && reachable === false) return "Fenced: it cannot take writes";
   if (takesWrites === null) return "Whether it takes writes is unknown";
   return takesWrites ? "Takes the writes" : withoutWrites;
 }

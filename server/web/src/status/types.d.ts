@@ -8,6 +8,8 @@ export type Problem = {
   cluster: string;
   message: string;
   remedy: Remedy;
+  /** The kind of the problem of which this is only an effect. */
+  caused_by?: string;
 };
 export type DataLoss = { extent: "none" | "bounded" | "unknown" | "all"; description: string };
 
@@ -20,6 +22,8 @@ export type LeaderChange = { at_millis: number; kind: string; leader: string; lo
 
 export type PairStatus = {
   state: "protected" | "degraded" | "unknown" | "unprotected" | "split_brain";
+  /** Release 0.12 omits it. */
+  phase?: string;
   headline: string;
   answered_by: string;
   /** `null` if the cluster is in no pair. */
