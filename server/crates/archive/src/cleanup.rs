@@ -4,7 +4,7 @@
 pub use crate::write::removal::Removed;
 
 use crate::control::check_retention;
-use crate::format::{MarkId, Shelf, keys};
+use crate::format::{MarkId, TimelineStore, keys};
 use crate::read::needs::Needs;
 use crate::read::timelines::{Survey, own_timeline};
 use crate::status::{self, exact_time};
@@ -42,19 +42,19 @@ pub async fn expire(services: &CcrServices, context: &Context, request: &Cleanup
     check_retention(retention)?;
     let mut removal = Removal::new(repository).await?;
     removal.dry_run = request.dry_run;
-    for shelf in removal.retained() {
-        if is_older(&shelf, &keys::removed(&shelf.timeline), retention).await? {
-            removal.expired.insert(shelf.timeline);
-        } else if !removal.tombstones.contains(&shelf.timeline)
-            && let Some(floor) = floor_beyond(&shelf, retention).await?
+    for store in removal.retained() {
+        if is_older(&store, &keys::removed(&store.timeline), retention).await? {
+            removal.expired.insert(store.timeline);
+        } else if !removal.tombstones.contains(&store.timeline)
+            && let Some(floor) = floor_beyond(&store, retention).await?
         {
-            removal.expired.extend(expired_ancestors(&shelf, floor).await?);
-            removal.floors.insert(shelf.timeline, floor);
+            removal.expired.extend(expired_ancestors(&store, floor).await?);
+            removal.floors.insert(store.timeline, floor);
         }
     }
-    for shelf in removal.retained() {
-        if !removal.floors.contains_key(&shelf.timeline) {
-            add_all_needs(&mut removal.needs, &shelf).await?;
+    for store in removal.retained() {
+        if !removal.floors.contains_key(&store.timeline) {
+            add_all_needs(&mut removal.needs, &store).await?;
         }
     }
     let mut removed = removal.run().await?;
@@ -89,7 +89,7 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
         let is_recent = |millis: i64| clock::wall_since(millis) < FIRST_MARK_TIMEOUT;
         let is_live = match survey.get(timeline) {
             Some(line) => line.is_live,
-            None => removal.shelf(timeline).newest().await?.is_some_and(|newest| is_recent(newest.at_millis)),
+            None => removal.store(timeline).newest().await?.is_some_and(|newest| is_recent(newest.at_millis)),
         };
         if is_live {
             return Err(refuse("it has a recent restore point, so its cluster seems to run"));
@@ -104,8 +104,8 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
     removal.dry_run = request.dry_run;
     removal.expired.insert(timeline.to_owned());
     if_intact(removal.release_ancestors(timeline).await)?;
-    for shelf in removal.retained() {
-        add_all_needs(&mut removal.needs, &shelf).await?;
+    for store in removal.retained() {
+        add_all_needs(&mut removal.needs, &store).await?;
     }
     removal.run().await
 }
@@ -114,25 +114,25 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
 #[tandem_common::boxed]
 async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Option<String>> {
     let mut incomplete = None;
-    for shelf in removal.retained() {
-        if removal.tombstones.contains(&shelf.timeline) || !descends_from(&shelf, timeline).await? {
+    for store in removal.retained() {
+        if removal.tombstones.contains(&store.timeline) || !descends_from(&store, timeline).await? {
             continue;
         }
         // The first mark with every index is a full one, and the first candidate for the floor.
-        if let Some(full) = shelf.full_marks().await?.pop()
-            && if_intact(shelf.open(full).await)?.is_some_and(|(_, catalogue)| !catalogue.floors.is_empty())
+        if let Some(full) = store.full_marks().await?.pop()
+            && if_intact(store.open(full).await)?.is_some_and(|(_, catalogue)| !catalogue.floors.is_empty())
         {
             return Ok(None);
         }
-        incomplete = Some(shelf.timeline);
+        incomplete = Some(store.timeline);
     }
     Ok(incomplete)
 }
 
 /// Whether a timeline comes after `timeline`, also as that of a cluster which was restored from it.
-async fn descends_from(shelf: &Shelf, timeline: &str) -> Result<bool> {
-    let ancestors = if_intact(ancestors_of(shelf).await)?.unwrap_or_default();
-    let original = ancestors.last().unwrap_or(shelf).find().await?.and_then(|record| record.parent);
+async fn descends_from(store: &TimelineStore, timeline: &str) -> Result<bool> {
+    let ancestors = if_intact(ancestors_of(store).await)?.unwrap_or_default();
+    let original = ancestors.last().unwrap_or(store).find().await?.and_then(|record| record.parent);
     Ok(ancestors.iter().any(|ancestor| ancestor.timeline == timeline) || original.is_some_and(|parent| parent.timeline == timeline))
 }
 
@@ -155,21 +155,21 @@ async fn open(services: &CcrServices, context: &Context, request: &CleanupReques
 
 /// Returns the newest full mark that has every index, is older than `retention`, and is not above the floor that the writer has announced.
 #[tandem_common::boxed]
-async fn floor_beyond(shelf: &Shelf, retention: Duration) -> Result<Option<MarkId>> {
+async fn floor_beyond(store: &TimelineStore, retention: Duration) -> Result<Option<MarkId>> {
     let announced_by = clock::wall_millis() - grace_period(retention).as_millis() as i64;
-    let Some(announcement) = shelf.last_until(announced_by).await? else { return Ok(None) };
-    let Some(floor) = shelf.mark(announcement).await?.floor else { return Ok(None) };
-    let listed = shelf.full_marks().await?;
+    let Some(announcement) = store.last_until(announced_by).await? else { return Ok(None) };
+    let Some(floor) = store.mark(announcement).await?.floor else { return Ok(None) };
+    let listed = store.full_marks().await?;
     // A listed mark may be a failed attempt that nothing builds on, but the one that it names is not.
     let mut candidate = match listed.iter().find(|id| **id <= floor && clock::wall_since(id.at_millis) < retention) {
-        Some(first_retained) => shelf.mark(*first_retained).await?.previous_full,
+        Some(first_retained) => store.mark(*first_retained).await?.previous_full,
         None => Some(floor),
     };
     while let Some(id) = candidate.filter(|id| listed.first().is_some_and(|first| first <= id)) {
-        let (mark, catalogue) = shelf.open(id).await?;
+        let (mark, catalogue) = store.open(id).await?;
         if catalogue.is_whole()
             && clock::wall_since(id.at_millis) >= retention
-            && is_older(shelf, &id.key(&shelf.timeline), retention).await?
+            && is_older(store, &id.key(&store.timeline), retention).await?
         {
             return Ok(Some(id));
         }
@@ -179,9 +179,9 @@ async fn floor_beyond(shelf: &Shelf, retention: Duration) -> Result<Option<MarkI
 }
 
 /// Adds what a timeline needs from its first intact full mark on, whatever its writer has declared expired.
-async fn add_all_needs(needs: &mut Needs, shelf: &Shelf) -> Result<()> {
-    for full in shelf.full_marks().await? {
-        if if_intact(needs.add_from(shelf, full).await)?.is_some() {
+async fn add_all_needs(needs: &mut Needs, store: &TimelineStore) -> Result<()> {
+    for full in store.full_marks().await? {
+        if if_intact(needs.add_from(store, full).await)?.is_some() {
             break;
         }
     }
@@ -189,8 +189,8 @@ async fn add_all_needs(needs: &mut Needs, shelf: &Shelf) -> Result<()> {
 }
 
 /// Whether an object exists, and has been stored for `age`.
-async fn is_older(shelf: &Shelf, key: &str, age: Duration) -> Result<bool> {
-    Ok(shelf.repository.written_millis(key).await?.is_some_and(|millis| clock::wall_since(millis) >= age))
+async fn is_older(store: &TimelineStore, key: &str, age: Duration) -> Result<bool> {
+    Ok(store.repository.written_millis(key).await?.is_some_and(|millis| clock::wall_since(millis) >= age))
 }
 
 /// Turns a missing or damaged object into `None`. An earlier run with a shorter retention may have deleted it.
@@ -220,7 +220,7 @@ mod tests {
         let metadata = RepositoryMetadata { kind: "fs".into(), settings };
         let repository = Repositories::new(Arc::new(node)).open(&ClusterState::default(), "vault", &metadata).await.unwrap();
         repository.create(None).await.unwrap();
-        let shelf = |id: &str| Shelf { repository: Arc::clone(&repository), timeline: id.into() };
+        let store = |id: &str| TimelineStore { repository: Arc::clone(&repository), timeline: id.into() };
 
         let (copy, failover) = (Some(("original", Succession::Copy)), Some(("restored", Succession::Failover)));
         for (id, parent) in [("original", None), ("unrelated", None), ("restored", copy), ("promoted", failover)] {
@@ -234,11 +234,11 @@ mod tests {
                 missing_timeline: None,
                 is_encrypted: false,
             };
-            shelf(id).begin(&record).await.unwrap();
+            store(id).begin(&record).await.unwrap();
         }
 
         for (earlier, descends) in [("restored", true), ("original", true), ("unrelated", false)] {
-            assert_eq!(descends_from(&shelf("promoted"), earlier).await.unwrap(), descends, "{earlier}");
+            assert_eq!(descends_from(&store("promoted"), earlier).await.unwrap(), descends, "{earlier}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Starts, flushes and stops the archive. All need a full administrator: the archive takes every document and password hash, and whoever can
 //! delete data must not also be able to end it.
 
-use crate::format::{Key, Shelf};
+use crate::format::{Key, TimelineStore};
 use crate::status::{exact_time, shortening_notice};
 use crate::write;
 use crate::write::retention::grace_period;
@@ -102,10 +102,10 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let mut timelines = 0;
     let mut other_key_ids = BTreeSet::new();
     let mut has_plain = false;
-    for shelf in Shelf::all(&repository).await? {
+    for store in TimelineStore::all(&repository).await? {
         timelines += 1;
         // A damaged timeline is no reason to go without an archive.
-        let Ok(record) = shelf.describe().await else { continue };
+        let Ok(record) = store.describe().await else { continue };
         has_plain |= !record.is_encrypted;
         other_key_ids.insert(record.key_id);
     }

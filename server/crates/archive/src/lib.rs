@@ -2,7 +2,7 @@
 //!
 //! - *What it is*: the stored [`format`](mod@format), its writer, the requests that start and stop it, its reader,
 //!   [`restore`] and the [`check`].
-//! - *Types to know*: [`format::Mark`], [`format::Catalogue`], [`format::Shelf`], [`status::Status`].
+//! - *Types to know*: [`format::Mark`], [`format::Catalogue`], [`format::TimelineStore`], [`status::Status`].
 //! - **Invariants**: a mark is written after everything that it names. No key is written twice. A cluster writes only its own timeline.
 //!   No write waits for the repository.
 //! - *How it fails*: the writer tries again, and its next mark tells of the gap. A reader names the object that is damaged or missing.

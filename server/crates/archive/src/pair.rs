@@ -1,7 +1,7 @@
 //! Keeps the timelines in step with the roles in a pair. The cluster manager acts once for each timeline and peer.
 
 use crate::control::{self, StartRequest};
-use crate::format::{Shelf, TimelineEnd, keys};
+use crate::format::{TimelineEnd, TimelineStore, keys};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, feature_level, log};
@@ -77,12 +77,13 @@ async fn reconcile_until_done(services: &CcrServices, pairing: &Pairing) {
 async fn reconcile(services: &CcrServices, pairing: &Pairing) -> Result<()> {
     let state = services.cluster.state();
     let Some(group) = state.standby_group() else { return Ok(()) };
-    let shelf = Shelf { repository: services.repositories.get(&state, &pairing.repository).await?, timeline: pairing.timeline.clone() };
+    let store =
+        TimelineStore { repository: services.repositories.get(&state, &pairing.repository).await?, timeline: pairing.timeline.clone() };
     if group.is_followed() {
-        return end_own_timelines(&shelf, &state.cluster_uuid).await;
+        return end_own_timelines(&store, &state.cluster_uuid).await;
     }
     // A standby of an earlier release may have replaced the former leader. With encryption it is refused instead.
-    let record = shelf.describe().await?;
+    let record = store.describe().await?;
     if record.continues_parent()
         && !record.is_encrypted
         && peer_feature_level(services, group, PEER_TIMEOUT).await? < feature_level::ARCHIVE_FORMAT_2
@@ -95,7 +96,7 @@ async fn reconcile(services: &CcrServices, pairing: &Pairing) -> Result<()> {
 
 /// Records that this standby has given up the timelines that it wrote before the `leader`'s. It may have archived more after the
 /// failover, which a restore could not tell from a split brain.
-async fn end_own_timelines(leader: &Shelf, cluster_uuid: &str) -> Result<()> {
+async fn end_own_timelines(leader: &TimelineStore, cluster_uuid: &str) -> Result<()> {
     let mut parent = leader.describe().await?.parent;
     let mut open = Vec::new();
     for _ in 0..ANCESTORS_MAX {

@@ -1,7 +1,7 @@
 //! Tells the readiness of a standby whether its nodes see the leader's archive. One that has another folder or bucket under the name of
 //! the repository would go on there after a takeover, where no restore looks.
 
-use crate::format::Shelf;
+use crate::format::TimelineStore;
 use crate::read::reach::IDLE_MILLIS;
 use crate::write::call;
 use std::time::Duration;
@@ -34,9 +34,9 @@ tandem_action::requests! {
 #[tandem_common::boxed]
 async fn written_millis(services: &CcrServices, name: &str, timeline: &str) -> Result<Option<i64>> {
     let state = services.cluster.state();
-    let shelf = Shelf { repository: services.repositories.get(&state, name).await?, timeline: timeline.to_owned() };
-    let Some(record) = shelf.find().await? else { return Ok(None) };
-    Ok(Some(shelf.newest().await?.map_or(record.began_millis, |newest| newest.at_millis)))
+    let store = TimelineStore { repository: services.repositories.get(&state, name).await?, timeline: timeline.to_owned() };
+    let Some(record) = store.find().await? else { return Ok(None) };
+    Ok(Some(store.newest().await?.map_or(record.began_millis, |newest| newest.at_millis)))
 }
 
 /// Refuses encryption unless this cluster and its standby can both write it.

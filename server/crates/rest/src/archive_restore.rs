@@ -81,7 +81,7 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
     let found = events::across(&newest, &earlier, from, to).await?;
     let others = survey.besides(&newest, &earlier);
-    Json::ok(&events_json(newest.shelf.timeline, (from, to), found, warning, others))
+    Json::ok(&events_json(newest.store.timeline, (from, to), found, warning, others))
 }
 
 async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {

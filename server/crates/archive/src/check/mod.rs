@@ -11,12 +11,12 @@ mod shard;
 pub(crate) use schedule::start;
 pub use shard::{Compared, HANDLERS};
 
-use crate::format::{Catalogue, Key, Secrets, Shelf};
+use crate::format::{Catalogue, Key, Secrets, TimelineStore};
 use crate::read::logs::whole_shards;
 use crate::read::verify::{Depth, verify};
+use crate::write::consistent_point::archived;
 use crate::write::definitions::split;
 use crate::write::files;
-use crate::write::moment::archived;
 use shard::CompareShard;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -130,7 +130,7 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
     let mut marks = newest::Marks::new(services)?;
     let (began, mut earlier) = (services.cluster.state(), definitions(services).await?);
     loop {
-        let (shelf, id, catalogue) = marks.next().await?;
+        let (store, id, catalogue) = marks.next().await?;
         let state = services.cluster.state();
         let is_whole = |uuid: &IndexUuid| catalogue.positions.get(uuid).is_some_and(|position| position.lacks.is_none());
         if let Some(index) = wanted.iter().filter(|uuid| !is_whole(uuid)).find_map(|uuid| state.index_by_uuid(uuid)) {
@@ -147,7 +147,7 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
             continue;
         }
         // The mark may be of a time before or after a change.
-        let (stored, now) = (stored_definitions(&state, &shelf, &catalogue)?, definitions(services).await?);
+        let (stored, now) = (stored_definitions(&state, &store, &catalogue)?, definitions(services).await?);
         if stored != earlier && stored != now {
             marks.object("the newest restore point has different cluster metadata than the cluster".to_owned());
             earlier = now;
@@ -159,8 +159,8 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
             return Err(Error::IllegalState { reason });
         }
         let whole: BTreeSet<IndexUuid> = catalogue.indices.keys().filter(|uuid| is_whole(uuid)).cloned().collect();
-        let shards = whole_shards(&shelf, id, &catalogue, &whole)?;
-        verify(&shelf, id, &catalogue, &shards, Depth::Full).await?;
+        let shards = whole_shards(&store, id, &catalogue, &whole)?;
+        verify(&store, id, &catalogue, &shards, Depth::Full).await?;
         return Ok((id.number, catalogue));
     }
 }
@@ -170,9 +170,9 @@ async fn definitions(services: &CcrServices) -> Result<(Definitions, Secrets)> {
     blocking::run(move || Ok(comparable(split(&state)))).await
 }
 
-fn stored_definitions(state: &ClusterState, shelf: &Shelf, catalogue: &Catalogue) -> Result<(Definitions, Secrets)> {
+fn stored_definitions(state: &ClusterState, store: &TimelineStore, catalogue: &Catalogue) -> Result<(Definitions, Secrets)> {
     let key = Key::parse(&newest::config_of(state)?.key.0)?;
-    let secrets = catalogue.secrets.as_ref().map(|sealed| key.open(&shelf.timeline, sealed)).transpose()?;
+    let secrets = catalogue.secrets.as_ref().map(|sealed| key.open(&store.timeline, sealed)).transpose()?;
     Ok(comparable((Definitions::clone(&catalogue.definitions), secrets.unwrap_or_default())))
 }
 

@@ -1,6 +1,6 @@
 //! Reads the newest mark of this cluster's timeline, and later ones while the reader objects to it.
 
-use crate::format::{Catalogue, MarkId, Shelf};
+use crate::format::{Catalogue, MarkId, TimelineStore};
 use crate::read::reach::IDLE_MILLIS;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -49,10 +49,10 @@ impl Marks {
     /// # Errors
     /// [`Error::Timeout`] with the last objection; the mark cannot be read.
     #[tandem_common::boxed]
-    pub(super) async fn next(&mut self) -> Result<(Shelf, MarkId, Catalogue)> {
+    pub(super) async fn next(&mut self) -> Result<(TimelineStore, MarkId, Catalogue)> {
         while clock::now() < self.deadline {
-            if let Some(shelf) = self.shelf().await?
-                && let Some(id) = shelf.newest().await?.filter(|id| Some(*id) != self.seen)
+            if let Some(store) = self.store().await?
+                && let Some(id) = store.newest().await?.filter(|id| Some(*id) != self.seen)
             {
                 self.seen = Some(id);
                 if clock::wall_since(id.at_millis) > self.age_max {
@@ -62,8 +62,8 @@ impl Marks {
                     ));
                     continue;
                 }
-                let (_, catalogue) = shelf.open(id).await?;
-                return Ok((shelf, id, catalogue));
+                let (_, catalogue) = store.open(id).await?;
+                return Ok((store, id, catalogue));
             }
             clock::sleep(LOOK_INTERVAL).await;
         }
@@ -71,14 +71,14 @@ impl Marks {
     }
 
     /// Returns `None` until the timeline of this cluster has begun.
-    async fn shelf(&self) -> Result<Option<Shelf>> {
+    async fn store(&self) -> Result<Option<TimelineStore>> {
         let state = self.services.cluster.state();
         let config = config_of(&state)?;
         let own = config.timeline.as_ref().filter(|timeline| timeline.ended.is_none() && timeline.cluster_uuid == state.cluster_uuid);
         let Some(timeline) = own.map(|timeline| timeline.id.clone()) else { return Ok(None) };
-        let shelf = Shelf { repository: self.services.repositories.get(&state, &config.repository).await?, timeline };
+        let store = TimelineStore { repository: self.services.repositories.get(&state, &config.repository).await?, timeline };
         // A restore begins with this record.
-        shelf.describe().await?;
-        Ok(Some(shelf))
+        store.describe().await?;
+        Ok(Some(store))
     }
 }

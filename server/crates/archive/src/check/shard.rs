@@ -5,7 +5,7 @@
 
 use super::newest::{Marks, config_of};
 use super::{STEP_LIMIT, detached, timed_out};
-use crate::format::{Catalogue, Key, MarkId, Shelf};
+use crate::format::{Catalogue, Key, MarkId, TimelineStore};
 use crate::read::logs::Logs;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -89,11 +89,11 @@ async fn compare(services: &CcrServices, key: &ShardKey, folder: &Path) -> Resul
     drop(primary);
     let checkpoint = searcher.checkpoint;
     // The mark comes first: while a large shard is read, it may get a base above the checkpoint.
-    let (shelf, id, catalogue) = covering(services, key, &history, checkpoint).await?;
+    let (store, id, catalogue) = covering(services, key, &history, checkpoint).await?;
     let live = digest_of(services, searcher).await?;
     let archive_key = Key::parse(&config_of(&services.cluster.state())?.key.0)?;
-    let archive_key = shelf.describe().await?.is_encrypted.then_some(archive_key);
-    let logs = Logs::read(&shelf, id, &catalogue, &BTreeSet::from([key.clone()]), archive_key).await?;
+    let archive_key = store.describe().await?.is_encrypted.then_some(archive_key);
+    let logs = Logs::read(&store, id, &catalogue, &BTreeSet::from([key.clone()]), archive_key).await?;
     let open = parameters(services, &catalogue, key, folder).await?;
     let rebuilt = logs.rebuild(key, Some(checkpoint), open, &RecoveryProgress::default()).await?;
     let restored = digest_at(services, &rebuilt, checkpoint).await;
@@ -113,17 +113,22 @@ async fn check_space(disk: PathBuf, bytes: u64) -> Result<()> {
 
 /// Waits for a mark that has a shard up to `checkpoint` in `history`.
 #[tandem_common::boxed]
-async fn covering(services: &CcrServices, key: &ShardKey, history: &HistoryId, checkpoint: SeqNo) -> Result<(Shelf, MarkId, Catalogue)> {
+async fn covering(
+    services: &CcrServices,
+    key: &ShardKey,
+    history: &HistoryId,
+    checkpoint: SeqNo,
+) -> Result<(TimelineStore, MarkId, Catalogue)> {
     let mut marks = Marks::new(services)?;
     loop {
-        let (shelf, id, catalogue) = marks.next().await?;
+        let (store, id, catalogue) = marks.next().await?;
         let (Some(position), Some(logs)) = (catalogue.positions.get(&key.0), catalogue.logs.get(&key.0)) else {
             return Err(Error::IllegalState { reason: "the newest restore point does not have the index".into() });
         };
         let is_in_history = logs.get(key.1 as usize).is_some_and(|log| log.history == *history);
         let reaches = position.shards.get(key.1 as usize).is_some_and(|last| last.seq_no >= checkpoint);
         match position.lacks.as_ref().map(|lack| lack.reason.clone()) {
-            None if is_in_history && reaches => return Ok((shelf, id, catalogue)),
+            None if is_in_history && reaches => return Ok((store, id, catalogue)),
             lack => marks.object(lack.unwrap_or_else(|| format!("the newest restore point does not have operation [{checkpoint}]"))),
         }
     }

@@ -13,7 +13,7 @@ pub const HOUR_MILLIS: i64 = 3_600_000;
 pub struct MarkId {
     /// One more than that of the mark before it, from 1.
     pub number: u64,
-    /// The time of its moment, in epoch milliseconds. It is above that of the mark before it.
+    /// The time of its restore point, in epoch milliseconds. It is above that of the mark before it.
     pub at_millis: i64,
     /// Random, so that no two attempts have the same key.
     pub tag: u32,

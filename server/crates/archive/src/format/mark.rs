@@ -79,7 +79,8 @@ pub struct Mark {
     /// Set if the state between the previous mark and this one is not known.
     pub gap: Option<Gap>,
     /// Whether the shards were read at one instant. Otherwise each is at a checkpoint of its own, at most an interval apart.
-    pub is_moment: bool,
+    #[serde(rename = "is_moment")]
+    pub is_consistent: bool,
     /// The interval of the archive, by which a reader judges a silence after this mark; 0 if it is not known.
     #[serde(default)]
     pub interval_millis: u32,

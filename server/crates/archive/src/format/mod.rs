@@ -21,9 +21,9 @@ mod pack_index;
 pub mod record;
 mod rewind;
 mod secrets;
-mod shelf;
 #[cfg(test)]
 mod tests;
+mod timeline_store;
 
 pub(crate) use catalogue::SAME_EVENT_MILLIS;
 pub use catalogue::{Base, Catalogue, Changes, InheritedLog, Lack, Position, ShardLog, ShardPosition, StoredBase};
@@ -33,7 +33,7 @@ pub use pack::{Block, Pack, Span};
 pub use pack_index::{BlockLocation, PackIndex, SpanLocation};
 pub(crate) use rewind::Rewind;
 pub use secrets::{Key, Sealed, Secrets, is_plain, names_webhook};
-pub use shelf::Shelf;
+pub use timeline_store::TimelineStore;
 
 use tandem_common::Error;
 

@@ -1,7 +1,7 @@
 //! Reads the marks of a timeline from newer to older, in constant memory. Listings only say what to read ahead, so one that lies costs
 //! time and nothing else.
 
-use super::{MarkId, Shelf};
+use super::{MarkId, TimelineStore};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use tandem_common::{Result, join_all};
@@ -11,7 +11,7 @@ const READS_MAX: usize = 32;
 
 /// Reads marks as `T`, which may have only some of their fields.
 pub(crate) struct Rewind<T> {
-    shelf: Shelf,
+    store: TimelineStore,
     /// No mark below this number is read ahead.
     first: u64,
     listed_hour: Option<i64>,
@@ -20,8 +20,8 @@ pub(crate) struct Rewind<T> {
 }
 
 impl<T: DeserializeOwned + Send + 'static> Rewind<T> {
-    pub(crate) fn new(shelf: Shelf, first: u64) -> Self {
-        Self { shelf, first, listed_hour: None, listed: Vec::new(), ahead: BTreeMap::new() }
+    pub(crate) fn new(store: TimelineStore, first: u64) -> Self {
+        Self { store, first, listed_hour: None, listed: Vec::new(), ahead: BTreeMap::new() }
     }
 
     pub(crate) async fn read(&mut self, id: MarkId) -> Result<T> {
@@ -30,13 +30,13 @@ impl<T: DeserializeOwned + Send + 'static> Rewind<T> {
         }
         match self.ahead.remove(&id) {
             Some(mark) => mark,
-            None => self.shelf.read(id.key(&self.shelf.timeline)).await,
+            None => self.store.read(id.key(&self.store.timeline)).await,
         }
     }
 
     async fn read_ahead(&mut self, last: MarkId) -> Result<()> {
         if self.listed_hour != Some(last.hour()) {
-            self.listed = self.shelf.marks_of_hour(last.hour()).await?;
+            self.listed = self.store.marks_of_hour(last.hour()).await?;
             self.listed_hour = Some(last.hour());
         }
         if self.listed.binary_search(&last).is_err() {
@@ -46,7 +46,7 @@ impl<T: DeserializeOwned + Send + 'static> Rewind<T> {
             self.listed.iter().rev().copied().filter(|id| *id <= last && id.number >= self.first).take(READS_MAX).collect();
         let mut reads = Vec::new();
         for id in &ids {
-            reads.push(self.shelf.read::<T>(id.key(&self.shelf.timeline)));
+            reads.push(self.store.read::<T>(id.key(&self.store.timeline)));
         }
         let marks = join_all(reads).await;
         self.ahead = ids.into_iter().zip(marks).collect();

@@ -5,7 +5,7 @@
 
 use super::reach::SKEW_MILLIS;
 use super::timelines::{Period, own_timeline};
-use crate::format::Shelf;
+use crate::format::TimelineStore;
 use crate::status::{self, Phase, Status};
 use crate::write::flush;
 use std::sync::Arc;
@@ -129,6 +129,6 @@ async fn look(services: &CcrServices, context: &Context, repository: &Arc<Reposi
 #[tandem_common::boxed]
 async fn newest_millis(services: &CcrServices, repository: &Arc<Repository>) -> Result<Option<i64>> {
     let Some(timeline) = own_timeline(&services.cluster.state()).map(str::to_owned) else { return Ok(None) };
-    let shelf = Shelf { repository: Arc::clone(repository), timeline };
-    Ok(shelf.newest().await?.map(|id| id.at_millis))
+    let store = TimelineStore { repository: Arc::clone(repository), timeline };
+    Ok(store.newest().await?.map(|id| id.at_millis))
 }

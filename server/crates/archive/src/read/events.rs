@@ -3,7 +3,7 @@
 use super::READS_MAX;
 use super::reach::Extent;
 use super::timelines::Period;
-use crate::format::{Event, EventKind, Gap, MarkId, Shelf};
+use crate::format::{Event, EventKind, Gap, MarkId, TimelineStore};
 use std::collections::BTreeMap;
 use tandem_common::{Error, Result, join_in_batches};
 
@@ -28,13 +28,13 @@ type Stretch = (Option<MarkId>, Vec<Event>);
 /// the first mark of the next is a gap.
 #[tandem_common::boxed]
 pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_millis: i64) -> Result<Events> {
-    let (mut all, mut next) = (between(&newest.shelf, newest.extent, from_millis, to_millis).await?, newest.extent);
+    let (mut all, mut next) = (between(&newest.store, newest.extent, from_millis, to_millis).await?, newest.extent);
     for period in earlier {
         let (before, at_millis) = (period.extent.newest, next.oldest.at_millis);
         if at_millis < from_millis {
             break;
         }
-        let mut found = between(&period.shelf, period.extent, from_millis, to_millis.min(period.until_millis)).await?;
+        let mut found = between(&period.store, period.extent, from_millis, to_millis.min(period.until_millis)).await?;
         // A former leader that returns records all its absence as a gap, although the next timeline has most of that time.
         found.events.retain_mut(|event| {
             let spans_failover =
@@ -59,8 +59,8 @@ pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_mi
 
 /// Lists the events of one timeline between two times that can still be undone.
 #[tandem_common::boxed]
-pub async fn between(shelf: &Shelf, extent: Extent, from_millis: i64, to_millis: i64) -> Result<Events> {
-    let mut full = shelf.full_marks().await?;
+pub async fn between(store: &TimelineStore, extent: Extent, from_millis: i64, to_millis: i64) -> Result<Events> {
+    let mut full = store.full_marks().await?;
     full.retain(|id| *id > extent.oldest && id.at_millis >= from_millis);
     // A full mark tells of the marks before it, and the first mark after the time may be a full one itself.
     let end = full.iter().position(|id| id.at_millis > to_millis).map(|after| after + 1).filter(|end| *end < full.len());
@@ -70,11 +70,11 @@ pub async fn between(shelf: &Shelf, extent: Extent, from_millis: i64, to_millis:
     let mut stretches = BTreeMap::new();
     let mut batches = full.chunks(READS_MAX);
     loop {
-        let reads: Vec<_> = batches.next().unwrap_or_default().iter().map(|id| before_full(shelf, *id)).collect();
+        let reads: Vec<_> = batches.next().unwrap_or_default().iter().map(|id| before_full(store, *id)).collect();
         let is_last = reads.is_empty();
         let mut read = join_in_batches(READS_MAX, reads).await;
         if is_last && end.is_none() {
-            read.push(since_full(shelf, extent.newest).await);
+            read.push(since_full(store, extent.newest).await);
         }
         for stretch in read {
             match stretch {
@@ -145,13 +145,13 @@ fn join_reports(events: Vec<Event>) -> Vec<Event> {
     joined
 }
 
-async fn before_full(shelf: &Shelf, id: MarkId) -> Result<Stretch> {
-    let mark = shelf.mark(id).await?;
+async fn before_full(store: &TimelineStore, id: MarkId) -> Result<Stretch> {
+    let mark = store.mark(id).await?;
     Ok((mark.previous_full, mark.earlier_events))
 }
 
-async fn since_full(shelf: &Shelf, newest: MarkId) -> Result<Stretch> {
-    let (mark, catalogue) = shelf.open(newest).await?;
+async fn since_full(store: &TimelineStore, newest: MarkId) -> Result<Stretch> {
+    let (mark, catalogue) = store.open(newest).await?;
     Ok((if newest.is_full { Some(newest) } else { mark.previous_full }, catalogue.events))
 }
 

@@ -1,7 +1,7 @@
 //! Finds the blocks from which some shards are rebuilt at one mark. Its size depends on their operations, and not on those of others.
 
 use super::trace::traces;
-use crate::format::{BlockLocation, Catalogue, Key, MarkId, ShardLog, ShardPosition, Shelf, SpanLocation, damaged};
+use crate::format::{BlockLocation, Catalogue, Key, MarkId, ShardLog, ShardPosition, SpanLocation, TimelineStore, damaged};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::cache::Cache;
 use tandem_common::{IndexUuid, Result, SeqNo};
@@ -10,7 +10,7 @@ use tandem_repository::Cipher;
 
 /// The way from the bases of some shards to one mark. They share it, so that each mark and each block is read once.
 pub struct Logs {
-    pub(super) shelf: Shelf,
+    pub(super) store: TimelineStore,
     /// Set if the timeline is encrypted.
     pub(super) cipher: Option<Cipher>,
     pub(super) blocks: Vec<BlockLocation>,
@@ -33,12 +33,12 @@ pub(super) struct ShardWay {
 ///
 /// # Errors
 /// The mark lacks one of the indices.
-pub fn whole_shards(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, indices: &BTreeSet<IndexUuid>) -> Result<BTreeSet<ShardKey>> {
+pub fn whole_shards(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, indices: &BTreeSet<IndexUuid>) -> Result<BTreeSet<ShardKey>> {
     let mut shards = BTreeSet::new();
     for (uuid, position) in catalogue.positions.iter().filter(|(uuid, _)| indices.contains(*uuid)) {
         if let Some(lack) = &position.lacks {
             let name = catalogue.indices.get(uuid).map_or(uuid.as_str(), |index| index.name.as_str());
-            return Err(damaged(&id.key(&shelf.timeline), format!("lacks [{name}]: {}", lack.reason)));
+            return Err(damaged(&id.key(&store.timeline), format!("lacks [{name}]: {}", lack.reason)));
         }
         shards.extend((0..position.shards.len() as u32).map(|shard| (uuid.clone(), shard)));
     }
@@ -51,7 +51,13 @@ impl Logs {
     /// # Errors
     /// A mark is missing or damaged, or a shard lacks its base or an operation.
     #[tandem_common::boxed]
-    pub async fn read(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, key: Option<Key>) -> Result<Logs> {
+    pub async fn read(
+        store: &TimelineStore,
+        id: MarkId,
+        catalogue: &Catalogue,
+        shards: &BTreeSet<ShardKey>,
+        key: Option<Key>,
+    ) -> Result<Logs> {
         let mut ways = BTreeMap::new();
         for (uuid, number, log, end) in catalogue.shards() {
             let shard = (uuid.clone(), number);
@@ -62,7 +68,7 @@ impl Logs {
             }
         }
         let mut blocks = Vec::new();
-        for mut trace in traces(shelf, id, catalogue, shards)? {
+        for mut trace in traces(store, id, catalogue, shards)? {
             while let Some(found) = trace.step().await? {
                 for (position, mut span) in found.spans {
                     let range = &trace.ranges[position];
@@ -81,6 +87,6 @@ impl Logs {
             way.spans.sort_unstable_by_key(|span| span.first.0.saturating_add(i64::from(span.count)));
             way.spans.shrink_to_fit();
         }
-        Ok(Logs { shelf: shelf.clone(), cipher: key.map(|key| key.data_cipher()), blocks, shards: ways, fetched: Cache::default() })
+        Ok(Logs { store: store.clone(), cipher: key.map(|key| key.data_cipher()), blocks, shards: ways, fetched: Cache::default() })
     }
 }

@@ -5,7 +5,7 @@
 
 use super::READS_MAX;
 use super::reach::Extent;
-use crate::format::{MarkId, Shelf, keys};
+use crate::format::{MarkId, TimelineStore, keys};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Result, join_in_batches};
 
@@ -24,9 +24,9 @@ impl Needs {
     /// # Errors
     /// That cannot be read, so nothing may be removed.
     #[tandem_common::boxed]
-    pub async fn add_timeline(&mut self, shelf: &Shelf) -> Result<()> {
-        let Some(extent) = Extent::of(shelf).await? else { return Ok(()) };
-        self.add_from(shelf, extent.oldest).await
+    pub async fn add_timeline(&mut self, store: &TimelineStore) -> Result<()> {
+        let Some(extent) = Extent::of(store).await? else { return Ok(()) };
+        self.add_from(store, extent.oldest).await
     }
 
     /// The same from the mark `full` on.
@@ -34,11 +34,11 @@ impl Needs {
     /// # Errors
     /// As [`Self::add_timeline`].
     #[tandem_common::boxed]
-    pub async fn add_from(&mut self, shelf: &Shelf, full: MarkId) -> Result<()> {
-        if shelf.record().await?.is_some_and(|record| !record.continues_parent()) {
+    pub async fn add_from(&mut self, store: &TimelineStore, full: MarkId) -> Result<()> {
+        if store.record().await?.is_some_and(|record| !record.continues_parent()) {
             return Ok(());
         }
-        let (_, catalogue) = shelf.open(full).await?;
+        let (_, catalogue) = store.open(full).await?;
         let mut needed = Vec::new();
         let mut reads = Vec::new();
         for (_, _, log, _) in catalogue.shards() {
@@ -48,13 +48,13 @@ impl Needs {
             }
             if let Some(base) = log.base.files() {
                 needed.push(base.record.clone());
-                reads.push(shelf.base(base));
+                reads.push(store.base(base));
             }
         }
         for record in join_in_batches(READS_MAX, reads).await {
             needed.extend(record?.files.into_iter().map(|file| file.key));
         }
-        self.keys.extend(needed.into_iter().filter(|key| keys::owner(key) != Some(shelf.timeline.as_str())));
+        self.keys.extend(needed.into_iter().filter(|key| keys::owner(key) != Some(store.timeline.as_str())));
         Ok(())
     }
 

@@ -1,15 +1,15 @@
 //! Whether a timeline and the next one fit together: the first may have taken writes since, or have lacked its last ones.
 
-use crate::format::{Catalogue, MarkId, Shelf};
+use crate::format::{Catalogue, MarkId, TimelineStore};
 use tandem_common::{Error, IndexUuid, Result};
 
 /// Whether the mark `newest` has anything that its timeline did not have at a time. It may have, if either cannot be read.
 #[tandem_common::boxed]
-pub(super) async fn has_news_since(shelf: &Shelf, newest: MarkId, millis: i64) -> Result<bool> {
-    let Some(then) = shelf.last_until(millis).await? else { return Ok(true) };
+pub(super) async fn has_news_since(store: &TimelineStore, newest: MarkId, millis: i64) -> Result<bool> {
+    let Some(then) = store.last_until(millis).await? else { return Ok(true) };
     let mut catalogues = Vec::new();
     for id in [then, newest] {
-        match shelf.open(id).await {
+        match store.open(id).await {
             Ok((_, catalogue)) => catalogues.push(catalogue),
             Err(Error::Corrupt { .. }) => return Ok(true),
             Err(error) => return Err(error),
@@ -20,8 +20,8 @@ pub(super) async fn has_news_since(shelf: &Shelf, newest: MarkId, millis: i64) -
 
 /// Whether the parent of a timeline had archived every operation up to the failover. `first` is the first mark of that timeline.
 #[tandem_common::boxed]
-pub(super) async fn parent_was_current(shelf: &Shelf, first: MarkId) -> Result<bool> {
-    let catalogue = match shelf.open(first).await {
+pub(super) async fn parent_was_current(store: &TimelineStore, first: MarkId) -> Result<bool> {
+    let catalogue = match store.open(first).await {
         Err(Error::Corrupt { .. }) => return Ok(false),
         opened => opened?.1,
     };

@@ -1,7 +1,7 @@
 //! Finds the mark of a time in one timeline, or says why there is none.
 
 use super::refusal;
-use crate::format::{MarkId, Shelf, keys};
+use crate::format::{MarkId, TimelineStore, keys};
 use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
@@ -10,7 +10,7 @@ use tandem_common::{Error, Result};
 pub(crate) const IDLE_MILLIS: i64 = 62_000;
 /// How far the clocks of two clusters may differ.
 pub(super) const SKEW_MILLIS: i64 = 5_000;
-/// How many marks before a time are tried for one that is a moment.
+/// How many marks before a time are tried for one that is a consistent point.
 const STEPS_BACK_MAX: usize = 3;
 
 /// The marks of a timeline that have not expired.
@@ -31,22 +31,22 @@ pub struct Extent {
 impl Extent {
     /// Reads it; `None` if the timeline has no mark, or was removed.
     #[tandem_common::boxed]
-    pub async fn of(shelf: &Shelf) -> Result<Option<Extent>> {
-        if shelf.is_removed().await? {
+    pub async fn of(store: &TimelineStore) -> Result<Option<Extent>> {
+        if store.is_removed().await? {
             return Ok(None);
         }
-        let Some(mut newest) = shelf.newest().await? else { return Ok(None) };
+        let Some(mut newest) = store.newest().await? else { return Ok(None) };
         // An hour that has lost its full mark must not make an older mark pass for the newest.
-        while let Some(later) = shelf.marks_of_hour(newest.hour() + 1).await?.pop() {
+        while let Some(later) = store.marks_of_hour(newest.hour() + 1).await?.pop() {
             newest = later;
         }
-        let (floor, interval_millis) = match shelf.mark(newest).await {
+        let (floor, interval_millis) = match store.mark(newest).await {
             Ok(mark) => (mark.floor, mark.interval_millis),
             // Earlier marks may be whole. If one has expired, its restore names what is gone.
             Err(Error::Corrupt { .. }) => (None, 0),
             Err(error) => return Err(error),
         };
-        let first = shelf.full_marks().await?.first().copied();
+        let first = store.full_marks().await?.first().copied();
         Ok(Some(Extent {
             oldest: floor.or(first).unwrap_or(newest),
             newest,
@@ -80,14 +80,14 @@ impl Extent {
     ///
     /// # Errors
     /// The time is outside the timeline or in a gap; a mark beside it is missing or damaged.
-    pub async fn mark_at(self, shelf: &Shelf, millis: i64, warnings: &mut Vec<String>) -> Result<MarkId> {
+    pub async fn mark_at(self, store: &TimelineStore, millis: i64, warnings: &mut Vec<String>) -> Result<MarkId> {
         let time = iso_time(millis);
         if !self.covers(millis) {
-            return Err(refusal(format!("[{time}] cannot be reached: timeline [{}] goes {}", shelf.timeline, self.span())));
+            return Err(refusal(format!("[{time}] cannot be reached: timeline [{}] goes {}", store.timeline, self.span())));
         }
-        let held = match shelf.last_until(millis).await?.filter(|id| id.at_millis == millis) {
+        let held = match store.last_until(millis).await?.filter(|id| id.at_millis == millis) {
             Some(exact) => exact,
-            None if millis < self.newest.at_millis => self.last_before(shelf, millis, warnings).await?,
+            None if millis < self.newest.at_millis => self.last_before(store, millis, warnings).await?,
             None if millis > clock::wall_millis().saturating_add(SKEW_MILLIS) => {
                 return Err(refusal(format!("[{time}] cannot be reached: it has not come yet")));
             }
@@ -99,8 +99,8 @@ impl Extent {
         };
         let mut id = held;
         for _ in 0..=STEPS_BACK_MAX {
-            let mark = shelf.mark(id).await?;
-            if mark.is_moment {
+            let mark = store.mark(id).await?;
+            if mark.is_consistent {
                 let earlier = || format!("the last instant before [{time}] that all shards share is [{}]", iso_time(id.at_millis));
                 warnings.extend((id != held).then(earlier));
                 return Ok(id);
@@ -112,12 +112,12 @@ impl Extent {
     }
 
     /// Finds the last mark up to a time by way of the mark after it, which knows of a gap and of marks that the listing lacks.
-    async fn last_before(self, shelf: &Shelf, millis: i64, warnings: &mut Vec<String>) -> Result<MarkId> {
-        let mut listed = shelf.full_marks().await?;
-        listed.extend(shelf.marks_of_hour(millis.div_euclid(keys::HOUR_MILLIS)).await?);
+    async fn last_before(self, store: &TimelineStore, millis: i64, warnings: &mut Vec<String>) -> Result<MarkId> {
+        let mut listed = store.full_marks().await?;
+        listed.extend(store.marks_of_hour(millis.div_euclid(keys::HOUR_MILLIS)).await?);
         let mut next = listed.into_iter().filter(|id| id.at_millis > millis).min().unwrap_or(self.newest);
         loop {
-            let mark = shelf.mark(next).await?;
+            let mark = store.mark(next).await?;
             let failover = self.failover_millis.filter(|failover| (millis + 1..next.at_millis).contains(failover));
             let time = iso_time(millis);
             let end = iso_time(failover.unwrap_or(next.at_millis));
@@ -142,9 +142,9 @@ impl Extent {
     ///
     /// # Errors
     /// It has expired, or was never written.
-    pub async fn mark_numbered(self, shelf: &Shelf, number: u64) -> Result<MarkId> {
-        let found = shelf.numbered(number).await?.filter(|id| id.number >= self.oldest.number);
-        let (timeline, first, last) = (&shelf.timeline, self.oldest.number, self.newest.number);
+    pub async fn mark_numbered(self, store: &TimelineStore, number: u64) -> Result<MarkId> {
+        let found = store.numbered(number).await?.filter(|id| id.number >= self.oldest.number);
+        let (timeline, first, last) = (&store.timeline, self.oldest.number, self.newest.number);
         found.ok_or_else(|| {
             refusal(format!("timeline [{timeline}] has no restore point [{number}]; its restore points go from [{first}] to [{last}]"))
         })

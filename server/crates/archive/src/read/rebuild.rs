@@ -68,11 +68,11 @@ impl Logs {
 
     #[tandem_common::boxed]
     async fn copy_base(&self, way: &ShardWay, base: &StoredBase, open: OpenShard, progress: &RecoveryProgress) -> Result<Arc<IndexShard>> {
-        let record = self.shelf.base(base).await?;
+        let record = self.store.base(base).await?;
         if record.checkpoint != base.checkpoint || record.lineage.history != *way.log.base_history() {
             return Err(damaged(&base.record, "is not the base that its restore point names"));
         }
-        copy_commit(&self.shelf.repository, record, self.cipher.as_ref(), open, progress).await
+        copy_commit(&self.store.repository, record, self.cipher.as_ref(), open, progress).await
     }
 
     #[tandem_common::boxed]
@@ -126,7 +126,7 @@ impl Logs {
     /// Returns the bytes of a block. The first shard that asks reads it for all. `None` if that has failed.
     async fn fetch(&self, position: u32) -> Option<Bytes> {
         let block = &self.blocks[position as usize];
-        let read = || self.shelf.repository.get_range(&block.key, block.offset, block.length.max(1));
+        let read = || self.store.repository.get_range(&block.key, block.offset, block.length.max(1));
         if self.shards.len() == 1 {
             return read().await.ok();
         }
@@ -144,7 +144,7 @@ impl Logs {
         }
         // A read of its own mends a failed transfer, or says what is wrong with the object.
         let block = &self.blocks[span.block as usize];
-        let stored = self.shelf.pack_range(&block.key, block.offset, block.length).await?;
+        let stored = self.store.pack_range(&block.key, block.offset, block.length).await?;
         self.decode(span, stored).await
     }
 

@@ -6,7 +6,7 @@
 use super::overlap::{has_news_since, parent_was_current};
 use super::reach::{Extent, SKEW_MILLIS};
 use super::{READS_MAX, refusal};
-use crate::format::{Shelf, Timeline, TimelineEnd, keys};
+use crate::format::{Timeline, TimelineEnd, TimelineStore, keys};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::env::clock;
@@ -53,7 +53,7 @@ pub fn own_timeline(state: &ClusterState) -> Option<&str> {
 #[derive(Clone)]
 pub struct Period {
     /// Its objects.
-    pub shelf: Shelf,
+    pub store: TimelineStore,
     /// Its marks.
     pub extent: Extent,
     /// Its last time before the next timeline began or was restored from it, in epoch milliseconds.
@@ -65,18 +65,18 @@ pub struct Period {
 impl Period {
     /// Whether this cluster writes it, or its leader does.
     pub fn is_own(&self, state: &ClusterState) -> bool {
-        own_timeline(state) == Some(self.shelf.timeline.as_str())
+        own_timeline(state) == Some(self.store.timeline.as_str())
     }
 }
 
 impl Line {
     /// Returns `None` if neither a record nor a mark is left.
     #[tandem_common::boxed]
-    async fn read(shelf: &Shelf) -> Result<Option<Line>> {
-        let record = shelf.record().await?;
-        let extent = Extent::of(shelf).await?;
-        let Some(record) = record.or_else(|| Some(unknown_record(&shelf.timeline, extent?))) else { return Ok(None) };
-        let end = shelf.read_optional::<TimelineEnd>(keys::ended(&shelf.timeline)).await?;
+    async fn read(store: &TimelineStore) -> Result<Option<Line>> {
+        let record = store.record().await?;
+        let extent = Extent::of(store).await?;
+        let Some(record) = record.or_else(|| Some(unknown_record(&store.timeline, extent?))) else { return Ok(None) };
+        let end = store.read_optional::<TimelineEnd>(keys::ended(&store.timeline)).await?;
         let has_rejoined =
             end.zip(extent).is_some_and(|(end, extent)| extent.newest.at_millis <= end.at_millis.saturating_add(SKEW_MILLIS));
         let is_live = !has_rejoined && extent.is_some_and(|extent| extent.is_live_at(clock::wall_millis()));
@@ -120,8 +120,8 @@ impl Survey {
     /// Reads them.
     #[tandem_common::boxed]
     pub async fn of(repository: &Arc<Repository>) -> Result<Survey> {
-        let (shelves, mut survey) = (Shelf::all(repository).await?, Survey::default());
-        let reads: Vec<_> = shelves.iter().map(Line::read).collect();
+        let (stores, mut survey) = (TimelineStore::all(repository).await?, Survey::default());
+        let reads: Vec<_> = stores.iter().map(Line::read).collect();
         for read in join_in_batches(READS_MAX, reads).await {
             match read {
                 Ok(line) => survey.lines.extend(line),
@@ -136,9 +136,9 @@ impl Survey {
         let mut contested = BTreeSet::new();
         for line in &survey.lines {
             let Some((parent, extent, Succession::Failover | Succession::Copy)) = survey.parent(line) else { continue };
-            let shelf = Shelf { repository: Arc::clone(repository), timeline: parent.record.id.clone() };
+            let store = TimelineStore { repository: Arc::clone(repository), timeline: parent.record.id.clone() };
             let began_millis = line.record.began_millis;
-            if !parent.has_rejoined && extent.newest.at_millis > began_millis && has_news_since(&shelf, extent.newest, began_millis).await?
+            if !parent.has_rejoined && extent.newest.at_millis > began_millis && has_news_since(&store, extent.newest, began_millis).await?
             {
                 contested.insert(line.record.id.clone());
             }
@@ -164,15 +164,15 @@ impl Survey {
             if !line.record.continues_parent() {
                 continue;
             }
-            let shelf = Shelf { repository: Arc::clone(repository), timeline: line.record.id.clone() };
+            let store = TimelineStore { repository: Arc::clone(repository), timeline: line.record.id.clone() };
             let failover_millis = line.leads_from_millis();
             let mut last = theirs.newest;
             if last.at_millis > failover_millis {
-                last = shelf.sibling(&parent.record.id).last_until(failover_millis).await?.unwrap_or(last);
+                last = store.sibling(&parent.record.id).last_until(failover_millis).await?.unwrap_or(last);
             }
             let is_long = failover_millis.saturating_sub(last.at_millis) > FAILOVER_MILLIS + i64::from(theirs.interval_millis);
-            if is_long && !parent_was_current(&shelf, extent.oldest).await? {
-                interrupted.insert(shelf.timeline);
+            if is_long && !parent_was_current(&store, extent.oldest).await? {
+                interrupted.insert(store.timeline);
             }
         }
         Ok(interrupted)
@@ -268,7 +268,7 @@ impl Survey {
     /// Describes the timelines with marks beyond those of `newest` and `earlier`.
     pub fn besides(&self, newest: &Period, earlier: &[Period]) -> Vec<String> {
         let is_whole =
-            |period: &Period, line: &Line| period.shelf.timeline == line.record.id && period.until_millis >= period.extent.newest.at_millis;
+            |period: &Period, line: &Line| period.store.timeline == line.record.id && period.until_millis >= period.extent.newest.at_millis;
         self.written().filter(|line| !earlier.iter().chain([newest]).any(|period| is_whole(period, line))).map(Line::summary).collect()
     }
 
@@ -348,11 +348,11 @@ impl Survey {
             Some(id) => id,
             None => self.choose(at_millis, own)?.record.id.as_str(),
         };
-        let shelf = Shelf { repository, timeline: timeline.to_owned() };
+        let store = TimelineStore { repository, timeline: timeline.to_owned() };
         let extent = match self.get(timeline) {
             Some(line) => line.extent,
             // Its marks do not need its record.
-            None if keys::is_timeline_id(timeline) => Extent::of(&shelf).await?,
+            None if keys::is_timeline_id(timeline) => Extent::of(&store).await?,
             None => None,
         };
         let extent = extent.ok_or_else(|| refusal(format!("the repository has no restore point of timeline [{timeline}]")))?;
@@ -364,13 +364,13 @@ impl Survey {
             let restored = self.restored_to(next, line).filter(|millis| *millis < extent.newest.at_millis);
             let until_millis = extent.newest.at_millis.min(restored.unwrap_or(next.record.began_millis).saturating_sub(1));
             earlier.push(Period {
-                shelf: shelf.sibling(&line.record.id),
+                store: store.sibling(&line.record.id),
                 extent,
                 until_millis,
                 is_continued: extent.continued_millis.is_some(),
             });
         }
-        Ok((Period { shelf, extent, until_millis: extent.newest.at_millis, is_continued: extent.continued_millis.is_some() }, earlier))
+        Ok((Period { store, extent, until_millis: extent.newest.at_millis, is_continued: extent.continued_millis.is_some() }, earlier))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Traces the operations of some shards back from a mark to their bases, and proves that they have no hole. It keeps nothing of what it
 //! has passed, and reads a pack index in place of its marks.
 
-use crate::format::{BlockLocation, Catalogue, MarkId, Pack, PackIndex, Rewind, Shelf, SpanLocation, damaged, keys};
+use crate::format::{BlockLocation, Catalogue, MarkId, Pack, PackIndex, Rewind, SpanLocation, TimelineStore, damaged, keys};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, Result, SeqNo, blocking};
@@ -9,7 +9,7 @@ use tandem_indices::ShardKey;
 
 /// The search in one timeline.
 pub(super) struct Trace {
-    shelf: Shelf,
+    store: TimelineStore,
     /// The mark at which it begins.
     start: MarkId,
     next: Option<MarkId>,
@@ -57,7 +57,7 @@ struct MarkPacks {
 ///
 /// # Errors
 /// One of the shards has no base.
-pub(super) fn traces(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>) -> Result<Vec<Trace>> {
+pub(super) fn traces(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>) -> Result<Vec<Trace>> {
     let mut by_mark = BTreeMap::<(&String, MarkId), Vec<LogRange>>::new();
     for (uuid, number, log, end) in catalogue.shards() {
         let shard = (uuid.clone(), number);
@@ -66,9 +66,9 @@ pub(super) fn traces(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &
         }
         let name = catalogue.indices.get(uuid).map_or(uuid.as_str(), |index| index.name.as_str());
         let base = log.base.checkpoint().filter(|checkpoint| *checkpoint <= end.seq_no);
-        let mut after = base.ok_or_else(|| damaged(&id.key(&shelf.timeline), format!("lacks a base of [{name}][{number}]")))?;
+        let mut after = base.ok_or_else(|| damaged(&id.key(&store.timeline), format!("lacks a base of [{name}][{number}]")))?;
         let inherited = log.inherited.iter().map(|part| (&part.timeline, part.mark, &part.index, part.since, part.last));
-        for (timeline, mark, index, since, last) in inherited.chain([(&shelf.timeline, id, uuid, log.since, end.seq_no)]) {
+        for (timeline, mark, index, since, last) in inherited.chain([(&store.timeline, id, uuid, log.since, end.seq_no)]) {
             if last > after {
                 let range =
                     LogRange { shard: shard.clone(), last, after, missing: last, since, index_name: name.to_owned(), index: index.clone() };
@@ -77,17 +77,17 @@ pub(super) fn traces(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &
             }
         }
     }
-    Ok(by_mark.into_iter().map(|((timeline, mark), ranges)| Trace::new(shelf.sibling(timeline), mark, ranges)).collect())
+    Ok(by_mark.into_iter().map(|((timeline, mark), ranges)| Trace::new(store.sibling(timeline), mark, ranges)).collect())
 }
 
 impl Trace {
-    fn new(shelf: Shelf, start: MarkId, ranges: Vec<LogRange>) -> Self {
+    fn new(store: TimelineStore, start: MarkId, ranges: Vec<LogRange>) -> Self {
         let mut open = BTreeMap::<IndexUuid, BTreeMap<u32, usize>>::new();
         for (position, range) in ranges.iter().enumerate() {
             open.entry(range.index.clone()).or_default().insert(range.shard.1, position);
         }
         let first = ranges.iter().map(|range| range.since).min().unwrap_or(start.number);
-        Self { marks: Rewind::new(shelf.clone(), first), shelf, start, next: Some(start), ranges, open, buffer: Vec::new() }
+        Self { marks: Rewind::new(store.clone(), first), store, start, next: Some(start), ranges, open, buffer: Vec::new() }
     }
 
     /// Goes back by one mark, or by those of a pack index. Returns `None` once every operation is found.
@@ -99,7 +99,7 @@ impl Trace {
         let Some(range) = self.ranges.iter().find(|range| range.missing > range.after) else { return Ok(None) };
         let Some(id) = self.next.filter(|id| id.number >= range.since) else {
             let detail = format!("lacks operation [{}] of [{}][{}]", range.missing, range.index_name, range.shard.1);
-            return Err(damaged(&self.start.key(&self.shelf.timeline), detail));
+            return Err(damaged(&self.start.key(&self.store.timeline), detail));
         };
         let index = self.pack_index(id).await?;
         self.next = index.after.filter(|earlier| earlier.number < id.number);
@@ -121,8 +121,8 @@ impl Trace {
 
     /// Reads what a pack index says of the traced indices; `None` if it is missing or damaged.
     async fn stored_index(&mut self, id: MarkId) -> Result<Option<PackIndex>> {
-        let key = keys::pack_index(&self.shelf.timeline, id);
-        let Some(bytes) = self.shelf.repository.get(&key).await? else { return Ok(None) };
+        let key = keys::pack_index(&self.store.timeline, id);
+        let Some(bytes) = self.store.repository.get(&key).await? else { return Ok(None) };
         let indices: BTreeSet<IndexUuid> = self.open.keys().cloned().collect();
         let mut buffer = std::mem::take(&mut self.buffer);
         let (index, buffer) = blocking::run(move || Ok((PackIndex::decode_only(&indices, &mut buffer, &key, &bytes), buffer))).await?;

@@ -3,7 +3,7 @@
 
 use super::READS_MAX;
 use super::trace::traces;
-use crate::format::{Base, Catalogue, MarkId, Shelf, StoredBase, damaged};
+use crate::format::{Base, Catalogue, MarkId, StoredBase, TimelineStore, damaged};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Error, IndexUuid, Result, join_in_batches};
 use tandem_indices::ShardKey;
@@ -28,9 +28,9 @@ pub enum Depth {
 /// # Errors
 /// `Error::Corrupt` with the key of one that is not, or of a mark that is missing or damaged.
 #[tandem_common::boxed]
-pub async fn verify(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, depth: Depth) -> Result<()> {
-    verify_logs(shelf, id, catalogue, shards, depth).await?;
-    match broken_bases(shelf, catalogue, shards).await?.pop_first() {
+pub async fn verify(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, depth: Depth) -> Result<()> {
+    verify_logs(store, id, catalogue, shards, depth).await?;
+    match broken_bases(store, catalogue, shards).await?.pop_first() {
         Some((_, reason)) => Err(Error::Corrupt { reason }),
         None => Ok(()),
     }
@@ -41,8 +41,14 @@ pub async fn verify(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &B
 /// # Errors
 /// As [`verify`].
 #[tandem_common::boxed]
-pub async fn verify_logs(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, depth: Depth) -> Result<()> {
-    for mut trace in traces(shelf, id, catalogue, shards)? {
+pub async fn verify_logs(
+    store: &TimelineStore,
+    id: MarkId,
+    catalogue: &Catalogue,
+    shards: &BTreeSet<ShardKey>,
+    depth: Depth,
+) -> Result<()> {
+    for mut trace in traces(store, id, catalogue, shards)? {
         let mut probes_left = if depth == Depth::Full { usize::MAX } else { QUICK_PROBES_MAX };
         let mut packs = BTreeMap::<String, u64>::new();
         while let Some(found) = trace.step().await? {
@@ -51,10 +57,10 @@ pub async fn verify_logs(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shard
                 *length = block.offset.saturating_add(block.length).max(*length);
             }
             if packs.len() >= PENDING_PACKS_MAX {
-                verify_packs(shelf, std::mem::take(&mut packs), &mut probes_left).await?;
+                verify_packs(store, std::mem::take(&mut packs), &mut probes_left).await?;
             }
         }
-        verify_packs(shelf, packs, &mut probes_left).await?;
+        verify_packs(store, packs, &mut probes_left).await?;
     }
     Ok(())
 }
@@ -64,15 +70,19 @@ pub async fn verify_logs(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shard
 /// # Errors
 /// The repository cannot be read.
 #[tandem_common::boxed]
-pub async fn broken_bases(shelf: &Shelf, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>) -> Result<BTreeMap<IndexUuid, String>> {
-    let is_encrypted = shelf.record().await?.is_some_and(|record| record.is_encrypted);
+pub async fn broken_bases(
+    store: &TimelineStore,
+    catalogue: &Catalogue,
+    shards: &BTreeSet<ShardKey>,
+) -> Result<BTreeMap<IndexUuid, String>> {
+    let is_encrypted = store.record().await?.is_some_and(|record| record.is_encrypted);
     let stored_length: fn(u64) -> u64 = if is_encrypted { Cipher::stored_length } else { std::convert::identity };
     let mut bases = Vec::new();
     for (uuid, shard, log, _) in catalogue.shards() {
         if let Base::Stored(base) = &log.base
             && shards.contains(&(uuid.clone(), shard))
         {
-            bases.push(async move { (uuid, verify_base(shelf, base, stored_length).await) });
+            bases.push(async move { (uuid, verify_base(store, base, stored_length).await) });
         }
     }
 
@@ -88,14 +98,14 @@ pub async fn broken_bases(shelf: &Shelf, catalogue: &Catalogue, shards: &BTreeSe
 
 /// `packs` has the least length of each.
 #[tandem_common::boxed]
-async fn verify_packs(shelf: &Shelf, packs: BTreeMap<String, u64>, probes_left: &mut usize) -> Result<()> {
+async fn verify_packs(store: &TimelineStore, packs: BTreeMap<String, u64>, probes_left: &mut usize) -> Result<()> {
     let mut by_folder = BTreeMap::<String, Vec<(String, u64)>>::new();
     for (key, length) in packs.into_iter().rev() {
         by_folder.entry(folder_of(&key)).or_default().push((key, length));
     }
     for (folder, mut doubtful) in by_folder.into_iter().rev() {
         if doubtful.len() > READS_MAX {
-            let listed: BTreeMap<String, Option<u64>> = shelf.repository.list_children(&folder).await?.into_iter().collect();
+            let listed: BTreeMap<String, Option<u64>> = store.repository.list_children(&folder).await?.into_iter().collect();
             // A listing may lie, so the object has the last word.
             doubtful.retain(|(key, length)| match listed.get(key) {
                 None => true,
@@ -110,7 +120,7 @@ async fn verify_packs(shelf: &Shelf, packs: BTreeMap<String, u64>, probes_left: 
         for batch in doubtful.chunks(READS_MAX) {
             let mut probes = Vec::new();
             for (key, length) in batch {
-                probes.push(shelf.pack_range(key, length.saturating_sub(1), 1));
+                probes.push(store.pack_range(key, length.saturating_sub(1), 1));
             }
             for last_byte in join_in_batches(READS_MAX, probes).await {
                 last_byte?;
@@ -121,13 +131,13 @@ async fn verify_packs(shelf: &Shelf, packs: BTreeMap<String, u64>, probes_left: 
 }
 
 #[tandem_common::boxed]
-async fn verify_base(shelf: &Shelf, base: &StoredBase, stored_length: fn(u64) -> u64) -> Result<()> {
-    let mut files = shelf.base(base).await?.files;
+async fn verify_base(store: &TimelineStore, base: &StoredBase, stored_length: fn(u64) -> u64) -> Result<()> {
+    let mut files = store.base(base).await?.files;
     files.retain(|file| file.length > 0);
     let folders: BTreeSet<String> = files.iter().map(|file| folder_of(&file.key)).collect();
     let mut listed = BTreeMap::<String, u64>::new();
     for folder in folders {
-        listed.extend(shelf.repository.list(&folder).await?);
+        listed.extend(store.repository.list(&folder).await?);
     }
     for file in files {
         let length = stored_length(file.length);
@@ -135,7 +145,7 @@ async fn verify_base(shelf: &Shelf, base: &StoredBase, stored_length: fn(u64) ->
         if found >= Some(length) {
             continue;
         }
-        let last_byte = shelf.repository.get_range(&file.key, length - 1, 1).await;
+        let last_byte = store.repository.get_range(&file.key, length - 1, 1).await;
         if !last_byte.is_ok_and(|byte| byte.len() == 1) {
             return Err(damaged(&file.key, if found.is_some() { "is cut short" } else { "is missing" }));
         }

@@ -177,7 +177,7 @@ impl Selection<'_> {
     }
 
     pub(super) fn secrets(&self, catalogue: &Catalogue) -> Result<Secrets> {
-        self.secrets_in(&self.shelf.timeline, catalogue)
+        self.secrets_in(&self.store.timeline, catalogue)
     }
 
     pub(super) fn secrets_in(&self, timeline: &str, catalogue: &Catalogue) -> Result<Secrets> {

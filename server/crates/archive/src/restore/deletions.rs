@@ -25,9 +25,9 @@ pub(super) async fn require_archived(state: &ClusterState, request: &RestoreRequ
     let (newest, end) = (period.extent.newest, iso_time(period.until_millis));
     let advice = format!("To go back to its end, give [at] as [{end}]; for earlier deletions, the time that their list shows");
     if period.is_own(state) && !matches!(coverage, Coverage::Until(_)) {
-        let (_, catalogue) = period.shelf.open(newest).await?;
+        let (_, catalogue) = period.store.open(newest).await?;
         let event = |kind| Event { before: newest, at_millis: newest.at_millis, kind };
-        let gone: Vec<Event> = gone_since(state, &period.shelf.timeline, &catalogue).into_iter().map(event).collect();
+        let gone: Vec<Event> = gone_since(state, &period.store.timeline, &catalogue).into_iter().map(event).collect();
         if has_deletion(&gone, request) {
             return Err(refusal(format!("the latest deletion is not archived: it came after [{end}], where the archive ends. {advice}")));
         }

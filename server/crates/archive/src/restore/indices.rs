@@ -159,7 +159,7 @@ impl Selection<'_> {
             record: String::new(),
             restore: id.to_owned(),
             replay: Some(Replay {
-                point: point_of(&self.shelf.timeline, mark),
+                point: point_of(&self.store.timeline, mark),
                 index: uuid.clone(),
                 ignore_after_millis: request.ignore_after_millis,
             }),

@@ -56,7 +56,7 @@ async fn search(
     let (newest, mut periods) = survey.open(repository, request.timeline.as_deref(), time, own).await?;
     periods.insert(0, newest);
     for period in &periods {
-        let Some(last) = period.shelf.last_until(period.until_millis.min(time.unwrap_or(i64::MAX))).await? else { continue };
+        let Some(last) = period.store.last_until(period.until_millis.min(time.unwrap_or(i64::MAX))).await? else { continue };
         search_timeline(period, last.number.min(request.mark.unwrap_or(u64::MAX)), request, best).await?;
         if best.is_some() {
             break;
@@ -78,7 +78,7 @@ async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, b
             Probe::Broken => high = number,
             Probe::Unsuitable => low = number + 1,
             Probe::Whole(id) => {
-                *best = Some((period.shelf.timeline.clone(), id));
+                *best = Some((period.store.timeline.clone(), id));
                 low = number + 1;
             }
         }
@@ -86,7 +86,7 @@ async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, b
     let first = best.as_ref().map_or(oldest, |(_, id)| id.number + 1);
     for number in (first..low).rev() {
         if let Probe::Whole(id) = probe(period, number, request).await? {
-            *best = Some((period.shelf.timeline.clone(), id));
+            *best = Some((period.store.timeline.clone(), id));
             break;
         }
     }
@@ -95,17 +95,17 @@ async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, b
 
 #[tandem_common::boxed]
 async fn probe(period: &Period, number: u64, request: &RestoreRequest) -> Result<Probe> {
-    let Some(id) = period.shelf.numbered(number).await? else { return Ok(Probe::Broken) };
-    let (mark, catalogue) = match period.shelf.open(id).await {
+    let Some(id) = period.store.numbered(number).await? else { return Ok(Probe::Broken) };
+    let (mark, catalogue) = match period.store.open(id).await {
         Err(Error::Corrupt { .. }) => return Ok(Probe::Broken),
         opened => opened?,
     };
     let indices = requested(&catalogue, request);
-    let Ok(shards) = indices.and_then(|indices| whole_shards(&period.shelf, id, &catalogue, &indices)) else {
+    let Ok(shards) = indices.and_then(|indices| whole_shards(&period.store, id, &catalogue, &indices)) else {
         return Ok(Probe::Unsuitable);
     };
-    match verify(&period.shelf, id, &catalogue, &shards, Depth::Quick).await {
-        Ok(()) if mark.is_moment => Ok(Probe::Whole(id)),
+    match verify(&period.store, id, &catalogue, &shards, Depth::Quick).await {
+        Ok(()) if mark.is_consistent => Ok(Probe::Whole(id)),
         Ok(()) => Ok(Probe::Unsuitable),
         Err(Error::Corrupt { .. }) => Ok(Probe::Broken),
         Err(error) => Err(error),

@@ -89,7 +89,7 @@ async fn make_from(
     let state = services.cluster.state();
     let mut selection = Box::pin(Selection::of(&state, repository, request, &coverage)).await?;
     let has_documents = request.is_whole() || !request.indices.is_empty();
-    let key = if has_documents { decryption_key(&selection.shelf, &state, request.key.clone()).await? } else { None };
+    let key = if has_documents { decryption_key(&selection.store, &state, request.key.clone()).await? } else { None };
     let mut changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
 
     let mut indices = selection.indices(&id, &renaming).await?;
@@ -112,7 +112,7 @@ async fn make_from(
 
     let mut indices: Vec<PlannedIndex> = restored.iter().map(|one| planned_index(one, &work[&one.index.name])).collect();
     let newest = restored.iter().map(|one| one.asked).max().max(changes.mark);
-    let point = point_of(&selection.shelf.timeline, newest.unwrap_or(selection.mark));
+    let point = point_of(&selection.store.timeline, newest.unwrap_or(selection.mark));
     let definitions = changes.planned.clone();
     let mut restore = command(id, request, point.clone(), restored, changes, key.as_ref());
     let is_ordered = state.feature_level >= feature_level::ORDERED_RESTORE;
@@ -181,9 +181,9 @@ async fn measure(selection: &mut Selection<'_>, indices: &mut Indices) -> Result
     for (mark, uuids) in by_mark {
         let catalogue = selection.catalogue(mark).await?;
         let began = clock::now();
-        let wanted = whole_shards(&selection.shelf, mark, &catalogue, &uuids)?;
-        verify_logs(&selection.shelf, mark, &catalogue, &wanted, Depth::Quick).await?;
-        let broken = broken_bases(&selection.shelf, &catalogue, &wanted).await?;
+        let wanted = whole_shards(&selection.store, mark, &catalogue, &uuids)?;
+        verify_logs(&selection.store, mark, &catalogue, &wanted, Depth::Quick).await?;
+        let broken = broken_bases(&selection.store, &catalogue, &wanted).await?;
         // Each node traces its shards again, and reads their packs.
         requests += clock::now().saturating_duration_since(began) * 2;
 

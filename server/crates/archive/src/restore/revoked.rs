@@ -3,7 +3,7 @@
 use super::definitions::Changes;
 use super::listed;
 use super::selection::Selection;
-use crate::format::Shelf;
+use crate::format::TimelineStore;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use tandem_common::env::clock;
@@ -33,15 +33,15 @@ impl Selection<'_> {
         let Ok(then) = self.secrets(&catalogue) else { return };
         let restored: Vec<Change> = then.definitions.names().map(|(kind, name)| then.definitions.change(kind.name(), name)).collect();
         for (timeline, mark) in self.timeline_ends.clone() {
-            let shelf = Shelf { timeline, ..self.shelf.clone() };
-            match shelf.open(mark).await.and_then(|(_, catalogue)| self.secrets_in(&shelf.timeline, &catalogue)) {
+            let store = TimelineStore { timeline, ..self.store.clone() };
+            match store.open(mark).await.and_then(|(_, catalogue)| self.secrets_in(&store.timeline, &catalogue)) {
                 Ok(latest) => {
                     self.warnings.extend(regained(&restored, &latest.definitions));
                     return;
                 }
                 Err(error) => self.warnings.push(format!(
                     "users, passwords and tokens that were revoked in timeline [{}] work again, and cannot be listed: {error}",
-                    shelf.timeline
+                    store.timeline
                 )),
             }
         }

@@ -2,7 +2,7 @@
 
 use super::deletions::{between_timelines, has_deletion, require_archived};
 use super::{At, RestoreRequest, undo};
-use crate::format::{Catalogue, Event, MarkId, Shelf};
+use crate::format::{Catalogue, Event, MarkId, TimelineStore};
 use crate::read::coverage::Coverage;
 use crate::read::reach::Extent;
 use crate::read::timelines::{Period, Survey, own_timeline};
@@ -20,7 +20,7 @@ use tandem_state::archive::Succession;
 pub(super) struct Selection<'a> {
     pub(super) state: &'a ClusterState,
     pub(super) request: &'a RestoreRequest,
-    pub(super) shelf: Shelf,
+    pub(super) store: TimelineStore,
     pub(super) extent: Extent,
     /// The mark of the request. For [`At::BeforeDeletion`], the last one before which a deletion counts.
     pub(super) mark: MarkId,
@@ -53,10 +53,10 @@ impl<'a> Selection<'a> {
         let mut warnings = request.warnings.clone();
         let mut events = Vec::new();
         let mut mark = match (request.mark, time) {
-            (Some(number), _) => period.extent.mark_numbered(&period.shelf, number).await?,
+            (Some(number), _) => period.extent.mark_numbered(&period.store, number).await?,
             (None, Some(millis)) => {
-                let found = period.extent.mark_at(&period.shelf, time_in(state, &period, coverage, millis)?, &mut warnings).await;
-                found.map_err(|error| survey.point_elsewhere(error, &period.shelf.timeline, millis))?
+                let found = period.extent.mark_at(&period.store, time_in(state, &period, coverage, millis)?, &mut warnings).await;
+                found.map_err(|error| survey.point_elsewhere(error, &period.store.timeline, millis))?
             }
             (None, None) => {
                 if request.at == At::BeforeDeletion && request.ignore_after_millis.is_none() {
@@ -81,12 +81,12 @@ impl<'a> Selection<'a> {
                 }
                 if has_deletion(&events, request) {
                     undo::refuse_across_timelines(&found, &events, &request.indices)?;
-                    let timeline = &former.shelf.timeline;
+                    let timeline = &former.store.timeline;
                     warnings.push(format!("timeline [{timeline}] has earlier deletions that match; name it as [timeline] to undo those"));
                 } else {
                     warnings.push(format!(
                         "timeline [{}] ends at [{}]; if its cluster failed before archiving a later deletion, give that time as [at]",
-                        former.shelf.timeline,
+                        former.store.timeline,
                         iso_time(former.until_millis)
                     ));
                     (mark, events) = (former.extent.newest, found);
@@ -94,22 +94,22 @@ impl<'a> Selection<'a> {
                 }
             }
         }
-        let Period { shelf, extent, .. } = period;
+        let Period { store, extent, .. } = period;
         warnings.extend(
             request
                 .ignore_after_millis
                 .map(|millis| format!("all that was written to the repository after [{}] is ignored", iso_time(millis))),
         );
         let mut others = String::new();
-        for other in survey.written().filter(|line| line.record.id != shelf.timeline) {
+        for other in survey.written().filter(|line| line.record.id != store.timeline) {
             let is_successor = extent.continued_millis.is_some_and(|millis| mark.at_millis < millis && other.record.continues_parent());
             let is_rival = !other.has_rejoined && !is_successor;
             let overlaps = is_rival && other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
             warnings.extend(overlaps.then(|| format!("the archive also has timeline {}", other.summary())));
             others.extend(["; there is also timeline ", other.summary().as_str()]);
         }
-        let timeline_ends = timeline_ends(&survey, &shelf.timeline, extent.newest);
-        Ok(Selection { state, request, shelf, extent, mark, events, others, warnings, timeline_ends, catalogues: BTreeMap::new() })
+        let timeline_ends = timeline_ends(&survey, &store.timeline, extent.newest);
+        Ok(Selection { state, request, store, extent, mark, events, others, warnings, timeline_ends, catalogues: BTreeMap::new() })
     }
 
     /// Reads the catalogue of a mark.
@@ -118,10 +118,10 @@ impl<'a> Selection<'a> {
         if let Some(known) = self.catalogues.get(&id) {
             return Ok(Arc::clone(known));
         }
-        let (mark, catalogue) = self.shelf.open(id).await?;
+        let (mark, catalogue) = self.store.open(id).await?;
         let time = iso_time(id.at_millis);
         self.state.require_feature_level(mark.feature_level, &format!("the archive at [{time}]"))?;
-        if !mark.is_moment {
+        if !mark.is_consistent {
             self.warnings.push(format!("at [{time}] the shards are not of one instant, but up to an interval apart"));
         }
         Ok(Arc::clone(self.catalogues.entry(id).or_insert_with(|| Arc::new(catalogue))))
@@ -129,7 +129,7 @@ impl<'a> Selection<'a> {
 
     /// Returns the error for something that was not found at the time of the request.
     pub(super) fn not_found(&self, what: &str) -> tandem_common::Error {
-        let (timeline, others) = (&self.shelf.timeline, &self.others);
+        let (timeline, others) = (&self.store.timeline, &self.others);
         refusal(match self.request.at {
             At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}{others}", self.extent.span()),
             At::Latest | At::Now | At::Time(_) => {
@@ -168,7 +168,7 @@ fn time_in(state: &ClusterState, period: &Period, coverage: &Coverage, millis: i
 }
 
 async fn events_until(period: &Period, millis: i64, warnings: &mut Vec<String>) -> Result<Vec<Event>> {
-    let found = events::between(&period.shelf, period.extent, i64::MIN, millis).await?;
+    let found = events::between(&period.store, period.extent, i64::MIN, millis).await?;
     warnings.extend(found.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
     Ok(found.events)
 }

@@ -1,7 +1,7 @@
 //! Rebuilds the primaries of restored indices for this node's recoveries. The shards of one restore share what they read.
 
 use super::mark_of;
-use crate::format::{Key, Shelf};
+use crate::format::{Key, TimelineStore};
 use crate::read::logs::{Logs, whole_shards};
 use crate::read::refusal;
 use parking_lot::Mutex;
@@ -72,13 +72,13 @@ impl ArchiveReader for Reader {
             Some(millis) => wanted.repository.as_of(millis)?,
             None => Arc::clone(&wanted.repository),
         };
-        let shelf = Shelf { repository, timeline: wanted.replay.point.timeline.clone() };
+        let store = TimelineStore { repository, timeline: wanted.replay.point.timeline.clone() };
         // In a folder that is not mounted, every object looks missing. So only the mark tells an outage from damage.
-        let is_reachable = || async { shelf.mark(mark_of(&wanted.replay.point)).await.is_ok() };
+        let is_reachable = || async { store.mark(mark_of(&wanted.replay.point)).await.is_ok() };
 
         let mut patience = OUTAGE_TIMEOUT;
         loop {
-            let error = match local.attempt(&shelf, &wanted, open.clone()).await {
+            let error = match local.attempt(&store, &wanted, open.clone()).await {
                 Ok(shard) => return Ok(shard),
                 Err(error) => error,
             };
@@ -125,11 +125,11 @@ impl Reader {
 
 impl LocalRestore {
     #[tandem_common::boxed]
-    async fn attempt(&self, shelf: &Shelf, wanted: &ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>> {
+    async fn attempt(&self, store: &TimelineStore, wanted: &ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>> {
         let state = Arc::clone(&wanted.states.borrow());
         let wave = wave_of(&state, &open.shard.index_uuid);
         let shared = Arc::clone(self.logs.lock().entry((wanted.replay.point.mark, wave)).or_default());
-        let logs = shared.get_or_try_init(|| read(shelf, state, wanted.restore, wanted.replay, wave)).await?;
+        let logs = shared.get_or_try_init(|| read(store, state, wanted.restore, wanted.replay, wave)).await?;
         self.has_access.store(true, Ordering::Relaxed);
         logs.rebuild(&(wanted.replay.index.clone(), open.shard.shard), None, open, wanted.progress).await
     }
@@ -150,7 +150,7 @@ fn wave_of(state: &ClusterState, index: &IndexUuid) -> Option<RestoreWave> {
 
 /// Reads the way to the mark for all indices of a wave that a restore still fills from it.
 #[tandem_common::boxed]
-async fn read(shelf: &Shelf, state: Arc<ClusterState>, restore: &str, own: &Replay, wave: Option<RestoreWave>) -> Result<Logs> {
+async fn read(store: &TimelineStore, state: Arc<ClusterState>, restore: &str, own: &Replay, wave: Option<RestoreWave>) -> Result<Logs> {
     let mut indices = BTreeSet::from([own.index.clone()]);
     for index in state.indices.values() {
         if let IndexOrigin::Snapshot(source) = &index.origin
@@ -161,12 +161,12 @@ async fn read(shelf: &Shelf, state: Arc<ClusterState>, restore: &str, own: &Repl
         }
     }
     let id = mark_of(&own.point);
-    let (_, catalogue) = shelf.open(id).await?;
-    let shards = whole_shards(shelf, id, &catalogue, &indices)?;
+    let (_, catalogue) = store.open(id).await?;
+    let shards = whole_shards(store, id, &catalogue, &indices)?;
     let recorded = state.snapshots.archive_restores.latest.iter().find(|one| one.id == restore);
     let key = recorded.and_then(|one| one.key.as_ref()).map(|text| Key::parse(&text.0)).transpose()?;
-    let key = decryption_key(shelf, &state, key).await?;
-    Logs::read(shelf, id, &catalogue, &shards, key).await
+    let key = decryption_key(store, &state, key).await?;
+    Logs::read(store, id, &catalogue, &shards, key).await
 }
 
 /// Returns the key of a timeline if that is encrypted: the `given` one, or else that of this cluster's own archive.
@@ -174,8 +174,8 @@ async fn read(shelf: &Shelf, state: Arc<ClusterState>, restore: &str, own: &Repl
 /// # Errors
 /// It is not the timeline's.
 #[tandem_common::boxed]
-pub(super) async fn decryption_key(shelf: &Shelf, state: &ClusterState, given: Option<Key>) -> Result<Option<Key>> {
-    let Some(record) = shelf.record().await?.filter(|record| record.is_encrypted) else { return Ok(None) };
+pub(super) async fn decryption_key(store: &TimelineStore, state: &ClusterState, given: Option<Key>) -> Result<Option<Key>> {
+    let Some(record) = store.record().await?.filter(|record| record.is_encrypted) else { return Ok(None) };
     let needed = format!("timeline [{}] is encrypted: give its [key], which has the id [{}]", record.id, record.key_id);
     match given.or_else(|| Key::parse(&state.archive.config.as_ref()?.key.0).ok()) {
         Some(key) if key.id() == record.key_id => Ok(Some(key)),

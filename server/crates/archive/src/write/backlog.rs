@@ -4,8 +4,8 @@
 //! repository is slow or unavailable, and written later in their order.
 
 use super::chain::silence_max;
+use super::consistent_point::{self, Confirmed, View};
 use super::flush::{Polled, Rounds};
-use super::moment::{self, Confirmed, View};
 use crate::format::Catalogue;
 use crate::status::{Queued, QueuedPoints};
 use std::collections::VecDeque;
@@ -20,7 +20,7 @@ const POINTS_MAX: usize = 3_600;
 /// The most checkpoints in all of them, at about 300 bytes each.
 const CHECKPOINTS_MAX: usize = 200_000;
 /// How often a consistent point is attempted. After a failure it is attempted once, because each attempt holds up writes.
-const MOMENT_ATTEMPTS: u32 = 3;
+const CONSISTENT_POINT_ATTEMPTS: u32 = 3;
 /// A round should advance the archive by this many times its own duration, so that the backlog shrinks.
 const CATCH_UP_FACTOR: u32 = 3;
 /// A backlog that would take longer to write is dropped: the latest writes matter more than the times before them.
@@ -79,7 +79,7 @@ impl Backlog {
             // Whether a primary continues the archive is asked again when the point is written.
             let catalogue = Catalogue::default();
             self.begin_poll(services);
-            let survey = moment::survey(services, &catalogue).await;
+            let survey = consistent_point::survey(services, &catalogue).await;
             if self.prolong(&survey) {
                 rounds.end_poll(Polled::Taken);
             } else if !self.has_room() {
@@ -98,11 +98,11 @@ impl Backlog {
 
     /// Takes a point and queues it.
     pub(super) async fn take(&mut self, services: &CcrServices, catalogue: &Catalogue, survey: &View) -> Result<Point> {
-        let attempts = if self.was_inconsistent { 1 } else { MOMENT_ATTEMPTS };
-        let confirmed = moment::take(services, catalogue, survey, attempts).await;
+        let attempts = if self.was_inconsistent { 1 } else { CONSISTENT_POINT_ATTEMPTS };
+        let confirmed = consistent_point::take(services, catalogue, survey, attempts).await;
         services.memory::<Rounds>().end_poll(if confirmed.is_ok() { Polled::Taken } else { Polled::Missed });
         let confirmed = confirmed?;
-        self.was_inconsistent = !confirmed.is_moment;
+        self.was_inconsistent = !confirmed.is_consistent;
         let point = Point { held_until_millis: confirmed.view.at_millis, is_requested: self.is_requested, confirmed };
         self.points.push_back(point.clone());
         Ok(point)
@@ -111,7 +111,7 @@ impl Backlog {
     /// Lets the newest point stand for the time of `survey` too, if nothing has changed.
     fn prolong(&mut self, survey: &View) -> bool {
         let Some(newest) = self.points.back_mut() else { return false };
-        let is_unchanged = newest.confirmed.is_moment && newest.confirmed.view.is_same_as(survey);
+        let is_unchanged = newest.confirmed.is_consistent && newest.confirmed.view.is_same_as(survey);
         if is_unchanged {
             newest.held_until_millis = survey.at_millis;
             newest.is_requested |= self.is_requested;
@@ -190,7 +190,7 @@ mod tests {
         let state = Arc::default();
         let point = |second: i64| {
             let view = View { state: Arc::clone(&state), at_millis: second * 1_000, seen: BTreeMap::new() };
-            Point { held_until_millis: view.at_millis, is_requested: false, confirmed: Confirmed { view, term: 1, is_moment: true } }
+            Point { held_until_millis: view.at_millis, is_requested: false, confirmed: Confirmed { view, term: 1, is_consistent: true } }
         };
         Backlog { points: (1..=seconds).map(point).collect(), ..Backlog::default() }
     }

@@ -1,7 +1,7 @@
 //! Decides which shards get a new base, and keeps track of those that are being stored.
 
+use super::consistent_point::View;
 use super::draft::NewBase;
-use super::moment::View;
 use super::requests::{BaseOrder, Place, StoreBase};
 use super::{Job, call};
 use crate::format::keys::{self, HOUR_MILLIS};

@@ -1,7 +1,7 @@
 //! The end of the chain of marks that a writer extends, and the making of the next one. Pure.
 
+use super::consistent_point::{Confirmed, View};
 use super::draft::number_after;
-use super::moment::{Confirmed, View};
 use super::pack_indices::PackIndexer;
 use super::retention::raise_floor;
 use crate::format::{Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack, PackIndex, Timeline};
@@ -27,15 +27,15 @@ pub(super) struct Chain {
     pub(super) floor: Option<MarkId>,
     /// Whether this writer has written a mark. Its first is a full one, by which a rival notices it.
     has_written: bool,
-    /// Whether the newest mark is a moment.
-    is_moment: bool,
+    /// Whether the newest mark is a consistent point.
+    is_consistent: bool,
     /// The interval that it names.
     interval_millis: u32,
     /// The last time at which the cluster was seen to be as the newest mark says.
     pub(super) held_until_millis: i64,
     /// The cluster state at that time.
     held_state: Option<StatePosition>,
-    /// The last time at which the cluster was seen to be as a moment with every index says.
+    /// The last time at which the cluster was seen to be as a consistent point with every index says.
     whole_until_millis: Option<i64>,
     gaps: Vec<(i64, i64, String)>,
     /// The record of the timeline, of which each full mark has a copy.
@@ -77,7 +77,7 @@ impl Chain {
         chain
     }
 
-    /// Returns the time of a mark whose moment was at `at_millis`. It is later if the clock has gone back.
+    /// Returns the time of a mark whose restore point was taken at `at_millis`. It is later if the clock has gone back.
     pub(super) fn time_for(&self, at_millis: i64) -> i64 {
         self.newest.map_or(at_millis, |newest| at_millis.max(newest.at_millis + 1))
     }
@@ -87,9 +87,9 @@ impl Chain {
         catalogue.changes_from(&self.catalogue) == Changes::default()
     }
 
-    /// Whether the newest mark may stand for an idle time: a restore to a time needs a moment, and readers go by its interval.
+    /// Whether the newest mark may stand for an idle time: a restore to a time needs a consistent point, and readers go by its interval.
     pub(super) fn may_rest(&self, interval: Duration) -> bool {
-        self.is_moment && u128::from(self.interval_millis) == interval.as_millis()
+        self.is_consistent && u128::from(self.interval_millis) == interval.as_millis()
     }
 
     /// Whether the time before `view` is a gap. An equal catalogue does not rule that out: an index may have come and gone meanwhile.
@@ -102,7 +102,7 @@ impl Chain {
     /// Records that the cluster was still as the newest mark says.
     pub(super) fn note_held(&mut self, at_millis: i64, state: Option<StatePosition>) {
         (self.held_until_millis, self.held_state) = (at_millis, state);
-        if self.is_moment && self.catalogue.is_whole() {
+        if self.is_consistent && self.catalogue.is_whole() {
             self.whole_until_millis = Some(at_millis);
         }
     }
@@ -137,7 +137,7 @@ impl Chain {
             previous_full: self.newest_full,
             floor,
             gap,
-            is_moment: confirmed.is_moment,
+            is_consistent: confirmed.is_consistent,
             interval_millis: u32::try_from(config.interval.as_millis()).unwrap_or(u32::MAX),
             feature_level: state.feature_level,
             state: state.position(),
@@ -166,7 +166,7 @@ impl Chain {
     fn move_to(&mut self, mark: &Mark, catalogue: Catalogue) {
         self.newest_full = if mark.id.is_full { Some(mark.id) } else { mark.previous_full };
         (self.newest, self.floor, self.catalogue) = (Some(mark.id), mark.floor, Arc::new(catalogue));
-        (self.is_moment, self.interval_millis) = (mark.is_moment, mark.interval_millis);
+        (self.is_consistent, self.interval_millis) = (mark.is_consistent, mark.interval_millis);
         self.note_held(mark.id.at_millis, mark.state.clone());
     }
 

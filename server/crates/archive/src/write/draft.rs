@@ -1,6 +1,6 @@
 //! Decides what the next mark says of each index, and which operations it needs for that. Pure.
 
-use super::moment::{View, archived};
+use super::consistent_point::{View, archived};
 use super::requests::{Seen, Wanted};
 use crate::format::{Base, Catalogue, Lack, MarkId, Pack, Position, ShardLog, ShardPosition, StoredBase, names_webhook};
 use std::collections::BTreeMap;

@@ -83,7 +83,7 @@ impl Deletes {
         let Some(previous) = mark.previous else { return };
         let at_millis = mark.id.at_millis;
         self.last_explained = self.explained(before, previous, state);
-        self.was_consistent = mark.is_moment;
+        self.was_consistent = mark.is_consistent;
         for (uuid, counts) in count(&mark.packs) {
             let has_event = counts.is_mass_deletion() || self.last_explained.contains(uuid);
             // An event has told of these deletes, or the index cannot be restored to the time before them.

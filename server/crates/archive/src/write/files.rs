@@ -1,6 +1,6 @@
 //! The analysis files of a mark, which the cluster manager reads from its configuration folder.
 
-use super::moment::archived;
+use super::consistent_point::archived;
 use crate::format::Catalogue;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

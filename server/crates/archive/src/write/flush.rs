@@ -3,7 +3,7 @@
 //! Requests that wait together share a round, and a round that finds nothing new writes nothing. Every wait has a bound.
 
 use super::draft::Draft;
-use super::{call, moment};
+use super::{call, consistent_point};
 use crate::format::{Base, Catalogue, ShardPosition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -218,7 +218,7 @@ async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>, queued: Q
 #[tandem_common::boxed]
 async fn note_secured(services: &CcrServices, last: &Ended, indices: &BTreeSet<IndexUuid>) -> bool {
     let catalogue = &last.catalogue;
-    let view = moment::survey_of(services, catalogue, indices).await;
+    let view = consistent_point::survey_of(services, catalogue, indices).await;
     let next = Draft::new(catalogue, None, &view).finish(&[], &BTreeMap::new());
     let (mut secured, mut has_all) = (Secured::new(), true);
     for (uuid, position) in next.positions.iter().filter(|(uuid, _)| indices.contains(*uuid)) {

@@ -4,9 +4,9 @@
 //! how much it shares with them. A shard that shares too little gets a new base.
 
 use super::commit;
+use super::consistent_point::{self, archived};
 use super::draft::Draft;
-use super::moment::{self, archived};
-use crate::format::{Catalogue, InheritedLog, Lack, MarkId, Position, ShardLog, ShardPosition, Shelf, Timeline};
+use crate::format::{Catalogue, InheritedLog, Lack, MarkId, Position, ShardLog, ShardPosition, Timeline, TimelineStore};
 use crate::read::verify::{Depth, verify};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,8 +29,8 @@ const UNWRITTEN_ANCESTORS_MAX: usize = 1_000;
 
 /// Returns the provisional logs that the new timeline `record` can take from its parent; `None` if it must stand alone.
 #[tandem_common::boxed]
-pub(super) async fn find(state: &ClusterState, shelf: &Shelf, record: &Timeline) -> Result<Option<Catalogue>> {
-    match read_parent(state, shelf, record).await {
+pub(super) async fn find(state: &ClusterState, store: &TimelineStore, record: &Timeline) -> Result<Option<Catalogue>> {
+    match read_parent(state, store, record).await {
         Err(error @ Error::Corrupt { .. }) => {
             log::warn!(%error, "the former leader's timeline is damaged, so all shards are archived anew");
             Ok(None)
@@ -39,16 +39,16 @@ pub(super) async fn find(state: &ClusterState, shelf: &Shelf, record: &Timeline)
     }
 }
 
-async fn read_parent(state: &ClusterState, shelf: &Shelf, record: &Timeline) -> Result<Option<Catalogue>> {
+async fn read_parent(state: &ClusterState, store: &TimelineStore, record: &Timeline) -> Result<Option<Catalogue>> {
     let Some(parent) = record.parent.as_ref().filter(|parent| parent.cause != Succession::Copy) else { return Ok(None) };
-    let Some((source, id)) = last_written(shelf.sibling(&parent.timeline)).await? else { return Ok(None) };
+    let Some((source, id)) = last_written(store.sibling(&parent.timeline)).await? else { return Ok(None) };
     // A cluster leaves its own timeline for a reason, unless its cluster manager has only changed before the first mark.
     let is_abandoned = parent.cause == Succession::Renewal && source.id == parent.timeline;
     if is_abandoned || source.key_id != record.key_id || source.is_encrypted != record.is_encrypted {
         return Ok(None);
     }
-    let shelf = shelf.sibling(&source.id);
-    let (mark, catalogue) = shelf.open(id).await?;
+    let store = store.sibling(&source.id);
+    let (mark, catalogue) = store.open(id).await?;
     // The former leader may be unreachable, but its mark tells whether it could continue in turn.
     if state.feature_level.min(mark.feature_level) < feature_level::ARCHIVE_FORMAT_2 {
         return Ok(None);
@@ -58,22 +58,22 @@ async fn read_parent(state: &ClusterState, shelf: &Shelf, record: &Timeline) -> 
         .filter(|(_, _, log, _)| log.base.checkpoint().is_some())
         .map(|(uuid, shard, ..)| (uuid.clone(), shard))
         .collect();
-    clock::timeout(VERIFY_TIMEOUT, verify(&shelf, id, &catalogue, &based, Depth::Quick)).await.transpose()?;
+    clock::timeout(VERIFY_TIMEOUT, verify(&store, id, &catalogue, &based, Depth::Quick)).await.transpose()?;
     Ok(Some(inherit(state, &source.id, id, &catalogue)))
 }
 
 /// Returns the newest mark of a timeline or, if it has none yet, of the one that it was to continue.
-async fn last_written(mut shelf: Shelf) -> Result<Option<(Timeline, MarkId)>> {
+async fn last_written(mut store: TimelineStore) -> Result<Option<(Timeline, MarkId)>> {
     for _ in 0..UNWRITTEN_ANCESTORS_MAX {
-        let Some(record) = shelf.find().await? else { break };
-        if shelf.is_removed().await? {
+        let Some(record) = store.find().await? else { break };
+        if store.is_removed().await? {
             break;
         }
-        if let Some(id) = shelf.newest().await? {
+        if let Some(id) = store.newest().await? {
             return Ok(Some((record, id)));
         }
         let Some(parent) = record.parent.filter(|parent| parent.is_continued) else { break };
-        shelf = shelf.sibling(&parent.timeline);
+        store = store.sibling(&parent.timeline);
     }
     Ok(None)
 }
@@ -127,7 +127,7 @@ pub(super) async fn await_primaries(services: &CcrServices, mut catalogue: Catal
         log::debug!(%error, "the closed indices were not opened for the archive");
     }
     loop {
-        let view = moment::survey(services, &catalogue).await;
+        let view = consistent_point::survey(services, &catalogue).await;
         catalogue = Draft::new(&catalogue, None, &view).finish(&[], &BTreeMap::new());
         catalogue.positions.values_mut().for_each(|position| *position = unwritten(position));
         let is_confirmed = catalogue.shards().all(|(_, _, log, _)| !log.is_provisional);

@@ -1,6 +1,6 @@
 //! Collects the tables of the packs from one full mark to the next, and stores them as a [`PackIndex`].
 
-use crate::format::{Mark, MarkId, PackIndex, Shelf, keys};
+use crate::format::{Mark, MarkId, PackIndex, TimelineStore, keys};
 use tandem_common::log;
 use tandem_following::CcrServices;
 
@@ -36,11 +36,11 @@ impl PackIndexer {
 }
 
 /// Stores the index that ends with a full mark, in the background. If that fails, restores read its marks.
-pub(super) fn store(services: &CcrServices, shelf: &Shelf, complete: Option<(MarkId, PackIndex)>) {
+pub(super) fn write(services: &CcrServices, store: &TimelineStore, complete: Option<(MarkId, PackIndex)>) {
     let Some((id, index)) = complete else { return };
-    let shelf = shelf.clone();
+    let store = store.clone();
     services.tasks.spawn("archive-pack-index", async move {
-        if let Err(error) = shelf.write(&keys::pack_index(&shelf.timeline, id), index).await {
+        if let Err(error) = store.write(&keys::pack_index(&store.timeline, id), index).await {
             log::debug!(%error, "a pack index of the archive was not stored");
         }
     });

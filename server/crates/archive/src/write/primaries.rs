@@ -1,8 +1,8 @@
-//! The work of a node for the archive: it holds its primaries for a moment, and writes their packs and bases.
+//! The work of a node for the archive: it holds its primaries for a consistent point, and writes their packs and bases.
 
 use super::requests::{BaseOrder, PackOrder, Packed, Place, Seen, SeenFork, Wanted};
 use crate::format::pack::PackWriter;
-use crate::format::{Key, ShardPosition, Shelf, StoredBase};
+use crate::format::{Key, ShardPosition, StoredBase, TimelineStore};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ const FORKS_MAX: usize = 4;
 /// How late the planted bug writes a pack.
 const PLANTED_DELAY: Duration = Duration::from_secs(10);
 
-/// The id of the moment that is being taken, and its holds. Those of a moment that is never released expire by themselves.
+/// The id of the consistent point that is being taken, and its holds. Holds that are never released expire by themselves.
 #[derive(Default)]
 struct Holds(Mutex<(u64, Vec<(ShardKey, CheckpointHold)>)>);
 
@@ -97,7 +97,7 @@ pub(super) fn release(services: &CcrServices, id: u64) -> bool {
 #[tandem_common::boxed]
 pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Result<Packed> {
     let PackOrder { place, key, bytes_max, wanted } = order;
-    let shelf = shelf_at(&services, &place).await?;
+    let store = store_at(&services, &place).await?;
     let (mut writer, mut problem, mut is_full) = (PackWriter::new(encryption_key(&services, &place)?), None, false);
     for one in &wanted {
         let mut next = one.first;
@@ -126,11 +126,11 @@ pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Resul
             let key = packed.pack.key.clone();
             services.tasks.spawn("archive-late-pack", async move {
                 clock::sleep(PLANTED_DELAY).await;
-                shelf.repository.put(&key, bytes).await.ok();
+                store.repository.put(&key, bytes).await.ok();
             });
             return Ok(packed);
         });
-        shelf.repository.put(&packed.pack.key, bytes).await?;
+        store.repository.put(&packed.pack.key, bytes).await?;
     }
     Ok(packed)
 }
@@ -138,7 +138,7 @@ pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Resul
 /// Reads at least one wanted operation, from `next` on.
 async fn read(services: &CcrServices, wanted: &Wanted, next: SeqNo) -> Result<Vec<LoggedOperation>> {
     let shard = primary_in(services, &wanted.shard, &wanted.history)?;
-    // The moment of a group may keep the global checkpoint below the archive's.
+    // The consistent point of a group may keep the global checkpoint below the archive's.
     shard.wait_global_checkpoint(wanted.last, 4 * HOLD_MAX).await;
     let mut operations = shard.operations(next, READ_BYTES).await?;
     operations.retain(|operation| operation.seq_no <= wanted.last);
@@ -150,11 +150,11 @@ async fn read(services: &CcrServices, wanted: &Wanted, next: SeqNo) -> Result<Ve
 
 #[tandem_common::boxed]
 pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Result<StoredBase> {
-    let shelf = shelf_at(&services, &order.place).await?;
+    let store = store_at(&services, &order.place).await?;
     let cipher = encryption_key(&services, &order.place)?.map(|key| key.data_cipher());
     let _turn = services.repositories.copy_turns.acquire().await;
     let former = match &order.former {
-        Some(former) => match shelf.base(former).await {
+        Some(former) => match store.base(former).await {
             Err(error @ Error::Corrupt { .. }) => {
                 log::warn!(%error, "the former base cannot be read; all files are copied");
                 None
@@ -172,10 +172,10 @@ pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Resul
         return Err(Error::ShardNotReady { reason: format!("{} has changed since its base was asked for", shard.shard_id()) });
     }
     let (commit, progress) = (Arc::new(commit), Progress::default());
-    let record = shelf.repository.store_commit(&order.folder, &commit, former.as_ref(), cipher.as_ref(), &progress).await?;
+    let record = store.repository.store_commit(&order.folder, &commit, former.as_ref(), cipher.as_ref(), &progress).await?;
     let bytes = record.files.iter().map(|file| file.length).sum();
     let base = StoredBase { record: format!("{}record", order.folder), checkpoint: record.checkpoint, bytes };
-    shelf.write(&base.record, record).await?;
+    store.write(&base.record, record).await?;
     Ok(base)
 }
 
@@ -198,10 +198,10 @@ fn encryption_key(services: &CcrServices, place: &Place) -> Result<Option<Key>> 
     }
 }
 
-pub(super) async fn shelf_at(services: &CcrServices, place: &Place) -> Result<Shelf> {
+pub(super) async fn store_at(services: &CcrServices, place: &Place) -> Result<TimelineStore> {
     let state = services.cluster.state();
     if **state.snapshots.repository(&place.repository)? != place.metadata {
         return Err(Error::IllegalState { reason: format!("the settings of repository [{}] have changed", place.repository) });
     }
-    Ok(Shelf { repository: services.repositories.get(&state, &place.repository).await?, timeline: place.timeline.clone() })
+    Ok(TimelineStore { repository: services.repositories.get(&state, &place.repository).await?, timeline: place.timeline.clone() })
 }

@@ -4,7 +4,7 @@
 //! objects for another timeline.
 
 use super::retention::{ancestors_of, needed_from};
-use crate::format::{MarkId, Shelf, keys};
+use crate::format::{MarkId, TimelineStore, keys};
 use crate::read::needs::Needs;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,11 +56,11 @@ impl Removal {
     pub(crate) async fn new(repository: Arc<Repository>) -> Result<Self> {
         let mut timelines = BTreeSet::new();
         let mut tombstones = BTreeSet::new();
-        for shelf in Shelf::all(&repository).await? {
-            if shelf.is_removed().await? {
-                tombstones.insert(shelf.timeline.clone());
+        for store in TimelineStore::all(&repository).await? {
+            if store.is_removed().await? {
+                tombstones.insert(store.timeline.clone());
             }
-            timelines.insert(shelf.timeline);
+            timelines.insert(store.timeline);
         }
         Ok(Self {
             repository,
@@ -74,40 +74,40 @@ impl Removal {
         })
     }
 
-    pub(crate) fn shelf(&self, timeline: &str) -> Shelf {
-        Shelf { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
+    pub(crate) fn store(&self, timeline: &str) -> TimelineStore {
+        TimelineStore { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
     }
 
     /// Returns the timelines that do not go as a whole.
-    pub(crate) fn retained(&self) -> Vec<Shelf> {
-        self.timelines.difference(&self.expired).map(|timeline| self.shelf(timeline)).collect()
+    pub(crate) fn retained(&self) -> Vec<TimelineStore> {
+        self.timelines.difference(&self.expired).map(|timeline| self.store(timeline)).collect()
     }
 
     /// Carries it out. It deletes nothing unless it can read what the retained timelines need.
     #[tandem_common::boxed]
     pub(crate) async fn run(mut self) -> Result<Removed> {
-        for shelf in self.retained() {
-            match self.floors.get(&shelf.timeline) {
-                Some(floor) => self.needs.add_from(&shelf, *floor).await?,
-                None if self.tombstones.contains(&shelf.timeline) => {}
-                None => self.needs.add_timeline(&shelf).await?,
+        for store in self.retained() {
+            match self.floors.get(&store.timeline) {
+                Some(floor) => self.needs.add_from(&store, *floor).await?,
+                None if self.tombstones.contains(&store.timeline) => {}
+                None => self.needs.add_timeline(&store).await?,
             }
         }
         self.write_tombstones().await?;
-        for shelf in self.retained() {
-            if let Some(floor) = self.floors.get(&shelf.timeline).copied() {
-                self.trim(&shelf, floor).await?;
-                self.removed.notes.push(format!("Timeline {} is kept from {} on.", shelf.timeline, iso_time(floor.at_millis)));
+        for store in self.retained() {
+            if let Some(floor) = self.floors.get(&store.timeline).copied() {
+                self.trim(&store, floor).await?;
+                self.removed.notes.push(format!("Timeline {} is kept from {} on.", store.timeline, iso_time(floor.at_millis)));
             }
         }
         let links = self.links().await?;
         for timeline in std::mem::take(&mut self.expired) {
-            let shelf = self.shelf(&timeline);
-            self.remove_below(&shelf, u64::MAX).await?;
+            let store = self.store(&timeline);
+            self.remove_below(&store, u64::MAX).await?;
             if self.needs.names(&timeline) {
                 self.removed.partly_kept.push(timeline.clone());
             } else if !links.contains(&timeline) && !self.dry_run {
-                remove_record(&shelf).await?;
+                remove_record(&store).await?;
             }
             if self.tombstones.contains(&timeline) {
                 self.removed.notes.push(format!("Timeline {timeline} was removed already."));
@@ -121,8 +121,8 @@ impl Removal {
     /// Lets the removed ancestors of a timeline lose what they have kept for it.
     #[tandem_common::boxed]
     pub(crate) async fn release_ancestors(&mut self, timeline: &str) -> Result<()> {
-        let shelf = self.shelf(timeline);
-        for ancestor in ancestors_of(&shelf).await? {
+        let store = self.store(timeline);
+        for ancestor in ancestors_of(&store).await? {
             let tombstone = self.repository.get(&keys::removed(&ancestor.timeline)).await?;
             if tombstone.is_some_and(|content| content != ANNOUNCED) {
                 self.expired.insert(ancestor.timeline);
@@ -146,11 +146,11 @@ impl Removal {
     /// Returns the timelines whose records lead from a retained timeline to one that keeps objects.
     async fn links(&self) -> Result<BTreeSet<String>> {
         let mut links = BTreeSet::new();
-        for shelf in self.retained() {
-            let parent = shelf.find().await?.and_then(|record| record.parent);
+        for store in self.retained() {
+            let parent = store.find().await?.and_then(|record| record.parent);
             if parent.is_some_and(|parent| self.expired.contains(&parent.timeline)) {
-                let ancestors = ancestors_of(&shelf).await?;
-                let stays = |ancestor: &Shelf| !self.expired.contains(&ancestor.timeline) || self.needs.names(&ancestor.timeline);
+                let ancestors = ancestors_of(&store).await?;
+                let stays = |ancestor: &TimelineStore| !self.expired.contains(&ancestor.timeline) || self.needs.names(&ancestor.timeline);
                 let between = ancestors.iter().rposition(stays).unwrap_or(0);
                 links.extend(ancestors.into_iter().take(between).map(|ancestor| ancestor.timeline));
             }
@@ -159,27 +159,27 @@ impl Removal {
     }
 
     #[tandem_common::boxed]
-    async fn trim(&mut self, shelf: &Shelf, floor: MarkId) -> Result<()> {
-        let (_, catalogue) = shelf.open(floor).await?;
+    async fn trim(&mut self, store: &TimelineStore, floor: MarkId) -> Result<()> {
+        let (_, catalogue) = store.open(floor).await?;
         // A later base shares files only with the one that it replaces, so it needs no older file that these lack.
         let bases: Vec<_> = catalogue.shards().filter_map(|(_, _, log, _)| log.base.files().cloned()).collect();
         for base in bases {
-            let record = shelf.base(&base).await?;
+            let record = store.base(&base).await?;
             self.needs.keys.extend(record.files.into_iter().map(|file| file.key));
             self.needs.keys.insert(base.record);
         }
-        self.remove_below(shelf, needed_from(&catalogue, floor)).await
+        self.remove_below(store, needed_from(&catalogue, floor)).await
     }
 
     /// Deletes the objects before the mark `first`, except those that are needed. `u64::MAX` stands for all.
     #[tandem_common::boxed]
-    async fn remove_below(&mut self, shelf: &Shelf, first: u64) -> Result<()> {
-        let timeline = &shelf.timeline;
+    async fn remove_below(&mut self, store: &TimelineStore, first: u64) -> Result<()> {
+        let timeline = &store.timeline;
         let first_mark = self.needs.marks_from.get(timeline).map_or(first, |needed| first.min(*needed));
         let mut kept = None;
         if first_mark < u64::MAX {
             // Readers find the hours by their full marks, so what stays begins with one.
-            kept = shelf.full_marks().await?.into_iter().rfind(|full| full.number <= first_mark);
+            kept = store.full_marks().await?.into_iter().rfind(|full| full.number <= first_mark);
             if kept.is_none() {
                 return Ok(());
             }
@@ -188,7 +188,7 @@ impl Removal {
         let hour = kept.map_or(0, MarkId::hour);
         for last in [keys::marks(timeline, hour), keys::packs(timeline, hour)] {
             let hours = format!("{}/", parent_folder(last.trim_end_matches('/')));
-            for (name, _) in shelf.repository.list_children(&hours).await? {
+            for (name, _) in store.repository.list_children(&hours).await? {
                 let folder = format!("{name}/");
                 if kept.is_none() || folder < last {
                     self.remove_in(&folder, below).await?;
@@ -229,13 +229,13 @@ fn parent_folder(key: &str) -> &str {
 }
 
 /// Removes the last traces of a timeline that has no objects left.
-async fn remove_record(shelf: &Shelf) -> Result<()> {
-    let timeline = &shelf.timeline;
+async fn remove_record(store: &TimelineStore) -> Result<()> {
+    let timeline = &store.timeline;
     for folder in keys::folders(timeline) {
-        shelf.repository.prune(&folder).await?;
+        store.repository.prune(&folder).await?;
     }
     for key in [keys::ended(timeline), keys::timeline(timeline), keys::removed(timeline)] {
-        shelf.repository.remove(&key).await?;
+        store.repository.remove(&key).await?;
     }
     Ok(())
 }

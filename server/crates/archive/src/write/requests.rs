@@ -12,11 +12,11 @@ tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
     /// How these primaries stand, each against its position in the archive; `None` for one that is not active. `hold` is the id of the
-    /// moment for which to hold their global checkpoints.
+    /// consistent point for which to hold their global checkpoints.
     Look { shards: Vec<(ShardKey, ShardPosition)>, hold: Option<u64> } -> Vec<Option<Seen>>, "Archive/Look" => "Archive/Seen" {
         Ok(primaries::look(services, &shards, hold).await)
     }
-    /// Releases the holds of a moment. Returns whether no global checkpoint has passed its hold.
+    /// Releases the holds of a consistent point. Returns whether no global checkpoint has passed its hold.
     Release(id: u64) -> bool, "Archive/Release" => "Archive/Released" { Ok(primaries::release(services, id)) }
     /// Writes one pack.
     WritePack(order: PackOrder) -> Packed, "Archive/Pack" => "Archive/Packed" {

@@ -11,7 +11,7 @@ use super::Job;
 use super::bases::replayed;
 use super::removal::Removal;
 use super::timeline::config_of;
-use crate::format::{Catalogue, MarkId, Shelf, Timeline, keys};
+use crate::format::{Catalogue, MarkId, Timeline, TimelineStore, keys};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -61,7 +61,7 @@ pub(super) struct Expiry {
 
 impl Expiry {
     /// Begins a removal if none runs, and the last one was for something else.
-    pub(super) fn reconcile(&mut self, services: &CcrServices, shelf: &Shelf, due: Option<Due>, retention: Duration) {
+    pub(super) fn reconcile(&mut self, services: &CcrServices, store: &TimelineStore, due: Option<Due>, retention: Duration) {
         if let Some((begun, job)) = &mut self.running {
             let Some(outcome) = job.ended() else { return };
             if let Err(error) = &outcome {
@@ -71,7 +71,7 @@ impl Expiry {
             self.problem = outcome.err().map(|error| format!("what has expired was not removed: {error}"));
         }
         self.running = due.filter(|due| self.done.as_ref() != Some(due)).map(|due| {
-            let (shelf, cluster, begun) = (shelf.clone(), services.cluster.clone(), due.clone());
+            let (store, cluster, begun) = (store.clone(), services.cluster.clone(), due.clone());
             let removal = async move {
                 let grace = grace_period(retention);
                 clock::sleep(if matches!(due, Due::Below(_)) { grace } else { grace.min(ANCESTORS_PAUSE_MAX) }).await;
@@ -81,12 +81,12 @@ impl Expiry {
                     return Err(Error::Timeout { reason: "a restore is running".into() });
                 }
                 match due {
-                    Due::Below(floor) => expire(&shelf, Some(floor), expired_ancestors(&shelf, floor).await?).await,
+                    Due::Below(floor) => expire(&store, Some(floor), expired_ancestors(&store, floor).await?).await,
                     Due::Ancestors(candidates) => {
                         // No mark has announced this removal, so a retention that was lengthened during the wait still counts.
                         let longest = config_of(&cluster.state())?.retention.max(retention);
                         // The timeline may not last for the grace, so that is added to the age instead.
-                        expire_ancestors(&shelf, candidates, longest + grace).await
+                        expire_ancestors(&store, candidates, longest + grace).await
                     }
                 }
             };
@@ -147,23 +147,23 @@ pub(crate) fn grace_period(retention: Duration) -> Duration {
 
 /// Removes what is below the floor of the writer's timeline, the timelines `expired`, and what earlier removals have left.
 #[tandem_common::boxed]
-async fn expire(shelf: &Shelf, floor: Option<MarkId>, expired: Vec<String>) -> Result<()> {
-    let mut removal = Removal::new(Arc::clone(&shelf.repository)).await?;
+async fn expire(store: &TimelineStore, floor: Option<MarkId>, expired: Vec<String>) -> Result<()> {
+    let mut removal = Removal::new(Arc::clone(&store.repository)).await?;
     // The listing may lack them.
-    removal.timelines.extend(ancestors_of(shelf).await?.into_iter().map(|ancestor| ancestor.timeline));
-    removal.timelines.insert(shelf.timeline.clone());
-    if removal.tombstones.contains(&shelf.timeline) {
+    removal.timelines.extend(ancestors_of(store).await?.into_iter().map(|ancestor| ancestor.timeline));
+    removal.timelines.insert(store.timeline.clone());
+    if removal.tombstones.contains(&store.timeline) {
         return Err(Error::IllegalState { reason: "the present timeline was removed".into() });
     }
     removal.expired = removal.tombstones.iter().cloned().chain(expired).collect();
-    removal.floors.extend(floor.map(|floor| (shelf.timeline.clone(), floor)));
-    if shelf.repository.is_append_only() { removal.write_tombstones().await } else { removal.run().await.map(drop) }
+    removal.floors.extend(floor.map(|floor| (store.timeline.clone(), floor)));
+    if store.repository.is_append_only() { removal.write_tombstones().await } else { removal.run().await.map(drop) }
 }
 
 /// Finds the former timeline with the newest whole state that is as old as `age`. That one stays, and those before it are removed.
 #[tandem_common::boxed]
-async fn expire_ancestors(shelf: &Shelf, mut candidates: Vec<MarkId>, age: Duration) -> Result<()> {
-    for ancestor in ancestors_of(shelf).await? {
+async fn expire_ancestors(store: &TimelineStore, mut candidates: Vec<MarkId>, age: Duration) -> Result<()> {
+    for ancestor in ancestors_of(store).await? {
         if ancestor.is_removed().await? {
             continue;
         }
@@ -174,17 +174,17 @@ async fn expire_ancestors(shelf: &Shelf, mut candidates: Vec<MarkId>, age: Durat
             opened => opened?.1.floors,
         };
         if let Some(floor) = reach_back(&mut candidates, earlier, age) {
-            return expire(shelf, None, expired_ancestors(&ancestor, floor).await?).await;
+            return expire(store, None, expired_ancestors(&ancestor, floor).await?).await;
         }
     }
     Ok(())
 }
 
 /// Returns the timelines whose place this one has taken, newest first.
-pub(crate) async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
-    let (mut ancestors, mut parent) = (Vec::new(), shelf.describe().await?.parent);
+pub(crate) async fn ancestors_of(store: &TimelineStore) -> Result<Vec<TimelineStore>> {
+    let (mut ancestors, mut parent) = (Vec::new(), store.describe().await?.parent);
     while let Some(link) = parent.take().filter(|link| link.cause != Succession::Copy && ancestors.len() < ANCESTORS_MAX) {
-        let ancestor = Shelf { timeline: link.timeline, ..shelf.clone() };
+        let ancestor = TimelineStore { timeline: link.timeline, ..store.clone() };
         parent = match ancestor.describe().await {
             // It has expired, or is in another repository.
             Err(Error::Corrupt { .. }) => break,
@@ -197,13 +197,13 @@ pub(crate) async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
 
 /// Returns the timelines whose place this one has taken, if they ended before its floor. One that is still written has not.
 #[tandem_common::boxed]
-pub(crate) async fn expired_ancestors(shelf: &Shelf, floor: MarkId) -> Result<Vec<String>> {
+pub(crate) async fn expired_ancestors(store: &TimelineStore, floor: MarkId) -> Result<Vec<String>> {
     let mut expired = Vec::new();
     // Listings that lack the floor are too old to show that another timeline has ended.
-    if !shelf.full_marks().await?.contains(&floor) {
+    if !store.full_marks().await?.contains(&floor) {
         return Ok(expired);
     }
-    for ancestor in ancestors_of(shelf).await?.into_iter().rev() {
+    for ancestor in ancestors_of(store).await?.into_iter().rev() {
         let Some(newest) = ancestor.newest().await? else { continue };
         if newest.at_millis >= floor.at_millis || has_recent_mark(&ancestor, floor).await? {
             break;
@@ -214,9 +214,9 @@ pub(crate) async fn expired_ancestors(shelf: &Shelf, floor: MarkId) -> Result<Ve
 }
 
 /// Whether the last two hours have a mark that is not older than `floor`. The listing of the full marks may have lacked the later ones.
-async fn has_recent_mark(shelf: &Shelf, floor: MarkId) -> Result<bool> {
+async fn has_recent_mark(store: &TimelineStore, floor: MarkId) -> Result<bool> {
     let hour = clock::wall_millis().div_euclid(keys::HOUR_MILLIS);
-    let marks = [shelf.marks_of_hour(hour - 1).await?, shelf.marks_of_hour(hour).await?].concat();
+    let marks = [store.marks_of_hour(hour - 1).await?, store.marks_of_hour(hour).await?].concat();
     Ok(marks.iter().any(|mark| mark.at_millis >= floor.at_millis))
 }
 

@@ -6,18 +6,18 @@
 use super::backlog::{Backlog, Point};
 use super::bases::Bases;
 use super::chain::{Chain, News};
+use super::consistent_point::{self, Confirmed, View, archived};
 use super::definitions::{Collected, Collector};
 use super::draft::{Draft, has_closed, number_after};
 use super::events::{self, Deletes};
 use super::flush::{Polled, Rounds};
-use super::moment::{self, Confirmed, View, archived};
 use super::requests::{Advance, PackOrder, Place, Retain, Wanted, WritePack};
 use super::retention::{Due, Expiry};
 use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
 use super::watch::Watch;
 use super::{Job, call, commit, confirm};
 use crate::format::keys::{self, HOUR_MILLIS};
-use crate::format::{Catalogue, Key, Pack, Shelf, Timeline};
+use crate::format::{Catalogue, Key, Pack, Timeline, TimelineStore};
 use crate::status::Progress;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -58,7 +58,7 @@ pub(super) struct Writer {
     services: CcrServices,
     place: Place,
     record: Timeline,
-    shelf: Shelf,
+    store: TimelineStore,
     key: Key,
     /// `None` once this node has been the cluster manager in another term, with perhaps another writer in between.
     term: Option<u64>,
@@ -94,7 +94,7 @@ struct Written {
 
 impl Writer {
     pub(super) fn new(services: CcrServices, (opened, record): (Opened, Timeline)) -> Self {
-        let Opened { place, shelf, key, term, chain } = opened;
+        let Opened { place, store, key, term, chain } = opened;
         let definitions = Collected::of(&chain.catalogue, &key, &place.timeline);
         Self {
             collector: Collector::new(key.clone(), place.timeline.clone(), definitions.clone()),
@@ -102,7 +102,7 @@ impl Writer {
             services,
             place,
             record,
-            shelf,
+            store,
             key,
             term: Some(term),
             chain,
@@ -175,7 +175,7 @@ impl Writer {
         // Before the state is read, and while no point is queued, so that the mappings of the next mark cover these bases.
         self.bases.collect();
         backlog.begin_poll(&self.services);
-        let survey = moment::survey(&self.services, &self.chain.catalogue).await;
+        let survey = consistent_point::survey(&self.services, &self.chain.catalogue).await;
         let is_idle = self.is_idle(&survey).await?;
         if is_idle && self.written_at.is_some() {
             self.chain.note_held(survey.at_millis, survey.state.position());
@@ -197,9 +197,12 @@ impl Writer {
     async fn archive_queued(&mut self, backlog: &mut Backlog, point: Point) -> Result<Outcome> {
         let began = clock::now();
         let mut confirmed = point.confirmed;
-        let present = moment::survey(&self.services, &self.chain.catalogue).await;
-        moment::revalidate(&self.services, &self.chain.catalogue, &mut confirmed.view, &present).await;
-        debug_assert!(moment::fits(&self.chain.catalogue, &confirmed.view, &present), "operations would be read from a former primary");
+        let present = consistent_point::survey(&self.services, &self.chain.catalogue).await;
+        consistent_point::revalidate(&self.services, &self.chain.catalogue, &mut confirmed.view, &present).await;
+        debug_assert!(
+            consistent_point::fits(&self.chain.catalogue, &confirmed.view, &present),
+            "operations would be read from a former primary"
+        );
         // A deposed cluster manager must not write its whole backlog.
         confirmed.term = confirm(&self.services).await?;
         self.write_oldest(backlog, &confirmed, began).await?;
@@ -255,10 +258,10 @@ impl Writer {
         let news = News { catalogue, packs, events, obstacle, tag: rng::next_u64() as u32 };
         let (mark, catalogue) = self.chain.next(confirmed, config_of(&present)?, news);
         self.watch.own.extend(mark.id.is_full.then_some(mark.id));
-        self.shelf.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
+        self.store.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
         self.deletes.note(&self.chain.catalogue, &mark, &view.state);
         self.chain.extend(&mark, catalogue);
-        super::pack_indices::store(&self.services, &self.shelf, self.chain.take_pack_index());
+        super::pack_indices::write(&self.services, &self.store, self.chain.take_pack_index());
         (self.definitions, self.written_at) = (Some(definitions), Some(clock::now()));
         // The repository has taken the mark, so a pack that has failed may have met the end of an outage.
         let has_new_failure = !failed_nodes.is_subset(&self.failed_nodes);
@@ -303,7 +306,7 @@ impl Writer {
         self.bases.reconcile(&self.services, &self.place, (catalogue, number_after(self.chain.newest)), view);
         if let Some(config) = state.written_archive() {
             let due = Due::of(self.chain.floor, catalogue, &self.record, config);
-            self.expiry.reconcile(&self.services, &self.shelf, due, config.retention);
+            self.expiry.reconcile(&self.services, &self.store, due, config.retention);
         }
         let closed = closed_and_lacking(state, catalogue);
         self.opening =
@@ -314,7 +317,7 @@ impl Writer {
             log::debug!(%error, "the closed indices were not opened for the archive");
         }
         self.retain(view);
-        self.watch.reconcile(&self.services, &self.shelf, self.chain.floor, self.chain.catalogue.floors.first().copied());
+        self.watch.reconcile(&self.services, &self.store, self.chain.floor, self.chain.catalogue.floors.first().copied());
     }
 
     /// Moves the leases up to the archive. Only a shard that it has caught up with gets a new one: a replica may not have what is further back.

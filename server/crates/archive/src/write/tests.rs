@@ -2,9 +2,9 @@
 
 use super::bases::due;
 use super::chain::{Chain, News};
+use super::consistent_point::{Confirmed, View};
 use super::draft::{Draft, NewBase};
 use super::inheritance::inherit;
-use super::moment::{Confirmed, View};
 use super::requests::{Seen, SeenFork};
 use super::retention::needed_from;
 use crate::format::{Base, Block, Catalogue, Mark, Pack, Position, ShardLog, ShardPosition, Span, StoredBase};
@@ -29,7 +29,7 @@ struct Rig {
     /// The version of the cluster state.
     version: u64,
     drops_packs: bool,
-    misses_moments: bool,
+    is_inconsistent: bool,
 }
 
 fn key() -> ShardKey {
@@ -82,7 +82,7 @@ impl Rig {
     /// Writes a mark, and returns why it lacks the index.
     fn round(&mut self, seen: Option<Seen>) -> Option<String> {
         self.millis += 1_000;
-        let confirmed = Confirmed { view: self.view(seen), term: 1, is_moment: !self.misses_moments };
+        let confirmed = Confirmed { view: self.view(seen), term: 1, is_consistent: !self.is_inconsistent };
         let draft = Draft::new(&self.chain.catalogue, self.chain.newest, &confirmed.view);
         let wanted = draft.wanted().into_values().flatten().filter(|_| !self.drops_packs);
         let spans = wanted.map(|one| Span { index: one.shard.0, shard: 0, first: one.first, last: one.last, op_term: TERM, deletes: 0 });
@@ -180,13 +180,13 @@ fn only_a_silence_that_may_hide_something_is_a_gap() {
 }
 
 #[test]
-fn only_a_moment_makes_a_time_restorable_or_lets_the_writer_rest() {
+fn only_a_consistent_point_makes_a_time_restorable_or_lets_the_writer_rest() {
     let mut rig = Rig::begun();
-    for (misses_moments, restorable_to) in [(true, 1_000), (true, 1_000), (false, 4_000)] {
-        rig.misses_moments = misses_moments;
+    for (is_inconsistent, restorable_to) in [(true, 1_000), (true, 1_000), (false, 4_000)] {
+        rig.is_inconsistent = is_inconsistent;
         rig.round(Some(at(20)));
         assert_eq!(rig.chain.progress().restorable_to_millis, Some(restorable_to));
-        assert_eq!(rig.chain.may_rest(Duration::from_secs(1)), !misses_moments);
+        assert_eq!(rig.chain.may_rest(Duration::from_secs(1)), !is_inconsistent);
     }
     assert!(!rig.chain.may_rest(Duration::from_secs(300)), "no mark names that interval");
 }

@@ -4,10 +4,10 @@
 //! bases unless it follows a failover.
 
 use super::chain::Chain;
-use super::primaries::shelf_at;
+use super::primaries::store_at;
 use super::requests::Place;
 use super::{commit, confirm, inheritance};
-use crate::format::{Catalogue, Key, Mark, Parent, Shelf, Timeline};
+use crate::format::{Catalogue, Key, Mark, Parent, Timeline, TimelineStore};
 use tandem_common::env::clock;
 use tandem_common::ids::random_text_id;
 use tandem_common::{Error, Result, feature_level, join_in_batches, log};
@@ -25,7 +25,7 @@ const READS_MAX: usize = 32;
 /// A timeline that this node may write.
 pub(super) struct Opened {
     pub(super) place: Place,
-    pub(super) shelf: Shelf,
+    pub(super) store: TimelineStore,
     pub(super) key: Key,
     /// The term of this node as the cluster manager.
     pub(super) term: u64,
@@ -51,7 +51,7 @@ pub(super) async fn open(services: &CcrServices) -> Result<(Opened, Timeline)> {
     let cause = match newest(&opened).await {
         Ok(Some((mark, _))) if !has_written(&state, &mark) => Succession::Copy,
         Ok(Some((mark, catalogue))) if mark.id.at_millis <= clock::wall_millis() + AHEAD_MILLIS_MAX => {
-            let record = opened.shelf.describe().await?;
+            let record = opened.store.describe().await?;
             return Ok((Opened { chain: Chain::after(record.clone(), &mark, catalogue), ..opened }, record));
         }
         Ok(_) => Succession::Renewal,
@@ -72,8 +72,8 @@ async fn keep_encryption(services: &CcrServices, state: &ClusterState, former: &
         return Ok(());
     }
     let repository = services.repositories.get(state, &config.repository).await?;
-    let shelves = Shelf::all(&repository).await?;
-    let reads: Vec<_> = shelves.iter().map(Shelf::find).collect();
+    let stores = TimelineStore::all(&repository).await?;
+    let reads: Vec<_> = stores.iter().map(TimelineStore::find).collect();
     let records = join_in_batches(READS_MAX, reads).await.into_iter().collect::<Result<Vec<_>>>()?;
     let newest =
         records.into_iter().flatten().filter(|record| record.cluster_uuid == former.cluster_uuid).max_by_key(|record| record.began_millis);
@@ -114,15 +114,15 @@ pub(super) async fn leave(services: &CcrServices) -> Result<(Opened, Timeline)> 
 
 /// Reads the newest mark, unless the timeline was removed, or has another key or another kind of encryption.
 async fn newest(opened: &Opened) -> Result<Option<(Mark, Catalogue)>> {
-    let record = opened.shelf.describe().await?;
+    let record = opened.store.describe().await?;
     if record.key_id != opened.key.id() || record.is_encrypted != opened.place.encrypted_with.is_some() {
         return Ok(None);
     }
-    if opened.shelf.is_removed().await? {
+    if opened.store.is_removed().await? {
         return Ok(None);
     }
-    let Some(id) = opened.shelf.newest().await? else { return Ok(None) };
-    opened.shelf.open(id).await.map(Some)
+    let Some(id) = opened.store.newest().await? else { return Ok(None) };
+    opened.store.open(id).await.map(Some)
 }
 
 /// Whether a mark is of this cluster, and not of the one whose disks it was copied from.
@@ -138,7 +138,7 @@ async fn begin(services: &CcrServices, state: &ClusterState, term: u64, cause: S
     let after = config_of(state)?.timeline.clone();
     let opened = at(services, state, term, random_text_id()).await?;
     let id = opened.place.timeline.clone();
-    let missing_timeline = missing_before(&opened.shelf, after.as_ref()).await?;
+    let missing_timeline = missing_before(&opened.store, after.as_ref()).await?;
     let restored_to = |timeline: &str| {
         let point = state.snapshots.archive_restores.restored_from.as_ref();
         point.filter(|point| cause == Succession::Copy && point.timeline == timeline).map(|point| point.at_millis)
@@ -160,11 +160,11 @@ async fn begin(services: &CcrServices, state: &ClusterState, term: u64, cause: S
     };
     // An operator who ends a timeline wants one that needs nothing of it.
     let may_inherit = after.as_ref().is_some_and(|after| after.ended.is_none());
-    let inherited = if may_inherit { inheritance::find(state, &opened.shelf, &timeline).await? } else { None };
+    let inherited = if may_inherit { inheritance::find(state, &opened.store, &timeline).await? } else { None };
     if let Some(parent) = &mut timeline.parent {
         parent.is_continued = inherited.is_some();
     }
-    opened.shelf.begin(&timeline).await?;
+    opened.store.begin(&timeline).await?;
     commit(services, ArchiveCommand::BeginTimeline { id: id.clone(), after }).await?;
     log::info!(repository = opened.place.repository, timeline = id, "the archive begins a timeline");
     let catalogue = match inherited {
@@ -174,11 +174,11 @@ async fn begin(services: &CcrServices, state: &ClusterState, term: u64, cause: S
     Ok((Opened { chain: Chain::begin(timeline.clone(), catalogue), ..opened }, timeline))
 }
 
-/// Returns the timeline that the repository of `shelf` should have and lacks: `after`, or one that `after` has missed. An operator who has
+/// Returns the timeline that the repository of `store` should have and lacks: `after`, or one that `after` has missed. An operator who has
 /// ended `after` has accepted that.
-async fn missing_before(shelf: &Shelf, after: Option<&CurrentTimeline>) -> Result<Option<String>> {
+async fn missing_before(store: &TimelineStore, after: Option<&CurrentTimeline>) -> Result<Option<String>> {
     let Some(after) = after.filter(|after| after.ended.is_none()) else { return Ok(None) };
-    let parent = Shelf { timeline: after.id.clone(), ..shelf.clone() };
+    let parent = TimelineStore { timeline: after.id.clone(), ..store.clone() };
     Ok(parent.find().await?.map_or_else(|| Some(after.id.clone()), |record| record.missing_timeline))
 }
 
@@ -187,7 +187,7 @@ async fn at(services: &CcrServices, state: &ClusterState, term: u64, timeline: S
     let metadata = RepositoryMetadata::clone(state.snapshots.repository(&config.repository)?);
     let key = Key::parse(&config.key.0)?;
     let place = Place { repository: config.repository.clone(), metadata, timeline, encrypted_with: config.encrypt.then(|| key.id()) };
-    Ok(Opened { shelf: shelf_at(services, &place).await?, place, key, term, chain: Chain::default() })
+    Ok(Opened { store: store_at(services, &place).await?, place, key, term, chain: Chain::default() })
 }
 
 pub(super) fn config_of(state: &ClusterState) -> Result<&ArchiveConfig> {

@@ -1,7 +1,7 @@
 //! Notices by the full marks that a copy of this cluster writes the same timeline, or that the timeline was removed.
 
 use super::Job;
-use crate::format::{MarkId, Shelf};
+use crate::format::{MarkId, TimelineStore};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -35,10 +35,10 @@ impl Watch {
     }
 
     /// `oldest` is the first mark that can be restored as a whole.
-    pub(super) fn reconcile(&mut self, services: &CcrServices, shelf: &Shelf, floor: Option<MarkId>, oldest: Option<MarkId>) {
+    pub(super) fn reconcile(&mut self, services: &CcrServices, store: &TimelineStore, floor: Option<MarkId>, oldest: Option<MarkId>) {
         if self.running.is_none() && clock::now() >= self.polled_at + WATCH_INTERVAL {
             self.polled_at = clock::now();
-            self.running = Some(Job::spawn(services, "archive-watch", list(shelf.clone(), oldest)));
+            self.running = Some(Job::spawn(services, "archive-watch", list(store.clone(), oldest)));
         }
         let Some(outcome) = self.running.as_mut().and_then(Job::ended) else { return };
         self.running = None;
@@ -46,20 +46,20 @@ impl Watch {
         self.own.retain(|id| id.number > above);
         let Ok(listing) = outcome else { return };
         if listing.full_marks.iter().any(|id| id.number > above && !self.own.contains(id)) {
-            log::warn!(timeline = shelf.timeline, "a copy of this cluster writes its timeline of the archive too, so it begins another");
+            log::warn!(timeline = store.timeline, "a copy of this cluster writes its timeline of the archive too, so it begins another");
             self.must_leave = true;
         } else if listing.is_removed || listing.lost.is_some_and(|lost| Some(lost) >= floor) {
-            log::error!(timeline = shelf.timeline, "objects of the archive were removed, so it begins another timeline");
+            log::error!(timeline = store.timeline, "objects of the archive were removed, so it begins another timeline");
             self.must_leave = true;
         }
     }
 }
 
-async fn list(shelf: Shelf, oldest: Option<MarkId>) -> Result<Listing> {
-    let mut listing = Listing { full_marks: shelf.full_marks().await?, lost: None, is_removed: shelf.is_removed().await? };
+async fn list(store: TimelineStore, oldest: Option<MarkId>) -> Result<Listing> {
+    let mut listing = Listing { full_marks: store.full_marks().await?, lost: None, is_removed: store.is_removed().await? };
     if let Some(oldest) = oldest
         && !listing.full_marks.contains(&oldest)
-        && matches!(shelf.mark(oldest).await, Err(Error::Corrupt { .. }))
+        && matches!(store.mark(oldest).await, Err(Error::Corrupt { .. }))
     {
         listing.lost = Some(oldest);
     }

@@ -1,8 +1,8 @@
 //! Reads the global checkpoints of all primaries, one by one or at one instant.
 //!
-//! For a moment every primary holds its checkpoint, a quorum confirms the cluster state, and the holds are released. If no checkpoint has
-//! passed its hold by then, all of them and the state were true together. A primary that does not answer is left out, unlike in the
-//! moment of a group, so that one lost shard does not stop the archive of the others.
+//! For a consistent point every primary holds its checkpoint, a quorum confirms the cluster state, and the holds are released. If no
+//! checkpoint has passed its hold by then, all of them and the state were true together. A primary that does not answer is left out, unlike
+//! in the consistent point of a group, so that one lost shard does not stop the archive of the others.
 
 use super::requests::{Look, Release, Seen};
 use super::{call, confirm};
@@ -34,7 +34,7 @@ pub(super) struct Confirmed {
     pub(super) view: View,
     /// The term of this node as the cluster manager.
     pub(super) term: u64,
-    pub(super) is_moment: bool,
+    pub(super) is_consistent: bool,
 }
 
 impl View {
@@ -71,7 +71,7 @@ pub(super) async fn survey_of(services: &CcrServices, catalogue: &Catalogue, ind
     View { seen: look(services, catalogue, &nodes, None).await, state, at_millis }
 }
 
-/// Tries to take a moment with the nodes that have answered `survey`. After `attempts`, returns the last one's checkpoints anyway.
+/// Tries to take a consistent point with the nodes that have answered `survey`. After `attempts`, returns the last checkpoints anyway.
 #[tandem_common::boxed]
 pub(super) async fn take(services: &CcrServices, catalogue: &Catalogue, survey: &View, attempts: u32) -> Result<Confirmed> {
     let mut nodes = nodes_in(&survey.seen);
@@ -83,10 +83,10 @@ pub(super) async fn take(services: &CcrServices, catalogue: &Catalogue, survey: 
         let view = View { state: services.cluster.state(), at_millis: clock::wall_millis(), seen };
         nodes = nodes_in(&view.seen);
         let releases: Vec<_> = nodes.iter().map(|node| call(services, node, Release(id), ASK_LIMIT)).collect();
-        let is_moment = join_all(releases).await.iter().all(|released| matches!(released, Ok(true)));
+        let is_consistent = join_all(releases).await.iter().all(|released| matches!(released, Ok(true)));
         let term = term?;
-        if is_moment || attempt >= attempts {
-            return Ok(Confirmed { view, term, is_moment });
+        if is_consistent || attempt >= attempts {
+            return Ok(Confirmed { view, term, is_consistent });
         }
         attempt += 1;
     }

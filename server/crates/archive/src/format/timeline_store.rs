@@ -15,32 +15,32 @@ const RECORD_COPIES_MAX: usize = 3;
 
 /// One timeline in an open repository. An object that is missing or damaged is an `Error::Corrupt` with its key.
 #[derive(Clone)]
-pub struct Shelf {
+pub struct TimelineStore {
     /// The repository.
     pub repository: Arc<Repository>,
     /// The id of the timeline.
     pub timeline: String,
 }
 
-impl Shelf {
+impl TimelineStore {
     /// Lists the timelines of a repository. One may have no mark, or have lost its record.
-    pub async fn all(repository: &Arc<Repository>) -> Result<Vec<Shelf>> {
+    pub async fn all(repository: &Arc<Repository>) -> Result<Vec<TimelineStore>> {
         let recorded = timeline_ids(repository, &keys::timelines()).await?;
         let mut ids = timeline_ids(repository, ARCHIVE).await?;
         ids.extend(recorded.iter().cloned());
-        let mut shelves = Vec::new();
+        let mut stores = Vec::new();
         for timeline in ids {
-            let shelf = Shelf { repository: Arc::clone(repository), timeline };
-            if recorded.contains(&shelf.timeline) || !shelf.full_marks().await?.is_empty() {
-                shelves.push(shelf);
+            let store = TimelineStore { repository: Arc::clone(repository), timeline };
+            if recorded.contains(&store.timeline) || !store.full_marks().await?.is_empty() {
+                stores.push(store);
             }
         }
-        Ok(shelves)
+        Ok(stores)
     }
 
     /// Returns another timeline of the same repository.
-    pub fn sibling(&self, timeline: &str) -> Shelf {
-        Shelf { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
+    pub fn sibling(&self, timeline: &str) -> TimelineStore {
+        TimelineStore { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
     }
 
     /// Reads the record of the timeline, or else its copy in a full mark; `None` if both are lost.
