@@ -16,6 +16,7 @@ pub mod format;
 mod pair;
 pub mod read;
 pub mod restore;
+mod scratch;
 pub mod standby;
 pub mod status;
 pub mod write;
@@ -26,8 +27,14 @@ use tandem_failover::observe::readiness::trials::set_archive_trial;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.
-pub const REQUESTS: &[&[Handler<CcrServices>]] =
-    &[status::HANDLERS, write::requests::HANDLERS, write::flush::HANDLERS, check::HANDLERS, standby::HANDLERS];
+pub const REQUESTS: &[&[Handler<CcrServices>]] = &[
+    status::HANDLERS,
+    write::requests::HANDLERS,
+    write::flush::HANDLERS,
+    check::HANDLERS,
+    standby::HANDLERS,
+    restore::documents::HANDLERS,
+];
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {

@@ -8,14 +8,17 @@ use crate::framework::routes::Route;
 use crate::framework::typed::Json;
 use crate::{App, Call};
 use http::Method;
-use render::{events_json, off_json, progress_json, restore_json, timelines_json};
+use render::{documents_json, events_json, off_json, progress_json, restore_json, timelines_json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tandem_api::archive::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, TimelinesJson, restore_request_digest};
+use tandem_api::archive::{
+    EventsJson, OffJson, ProgressJson, RestoreJson, RestoredDocumentsJson, RestoresJson, TimelinesJson, restore_request_digest,
+};
 use tandem_archive::format::Key;
 use tandem_archive::read::coverage::{Coverage, Patience};
 use tandem_archive::read::events;
 use tandem_archive::read::timelines::{Survey, own_timeline};
+use tandem_archive::restore::documents::{self, DocumentsRequest};
 use tandem_archive::restore::{self, At, Progress, RestoreRequest};
 use tandem_common::civil::DAY_MILLIS;
 use tandem_common::json::{self, ObjectField};
@@ -45,6 +48,13 @@ pub(crate) fn routes() -> Vec<Route> {
             RESTORE,
             &[CLUSTER_MANAGER, &["dry_run", "wait_for_completion"]],
             start,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_archive/_repository/{repository}/_restore_documents",
+            RESTORE,
+            &[CLUSTER_MANAGER, &["dry_run"]],
+            restore_documents,
         ),
         Route::typed(&[Method::GET], "/_plugins/_archive/_restores", READ, &[], restores),
         Route::typed(&[Method::GET], "/_plugins/_archive/_restores/{id}", READ, &[], progress),
@@ -85,7 +95,11 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
 }
 
 async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
-    let (request, waits) = (request_of(&call)?, call.params.bool("wait_for_completion", false)?);
+    let (request, unreadable_time) = request_of(&call)?;
+    if let Some(error) = unreadable_time {
+        return Err(restore::explain_unreadable_time(&app.services, &call.context, &request, error).await);
+    }
+    let waits = call.params.bool("wait_for_completion", false)?;
     if call.params.bool("dry_run", false)? {
         return Json::ok(&restore_json(restore::dry_run(&app.services, &call.context, &request).await?, None));
     }
@@ -97,6 +111,15 @@ async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
         Progress::of(&app.services.cluster.state(), &id)?
     };
     Json::ok(&restore_json(plan, Some(progress)))
+}
+
+async fn restore_documents(app: App, call: Call) -> Result<Json<RestoredDocumentsJson>> {
+    let request = documents_request_of(&call)?;
+    if !request.is_dry_run {
+        call.context.audit.mark_background();
+    }
+    let report = documents::execute(&app.services, &call.context, &request).await?;
+    Json::ok(&documents_json(report, request.is_dry_run))
 }
 
 async fn restores(app: App, call: Call) -> Result<Json<RestoresJson>> {
@@ -117,18 +140,14 @@ async fn turn_on(app: App, call: Call) -> Result<Json<OffJson>> {
     Json::ok(&off_json(&app.services.cluster.state()))
 }
 
-fn request_of(call: &Call) -> Result<RestoreRequest> {
+/// Returns an `at` that cannot be read apart, because its refusal names a time that suits the rest of the request.
+fn request_of(call: &Call) -> Result<(RestoreRequest, Option<Error>)> {
     let body = call.required_body()?;
     let tree = json::parse_tree(&body)?;
     let mut request = RestoreRequest { repository: call.value("repository").to_owned(), ..RestoreRequest::default() };
     let (mut at, mut pattern, mut replacement) = (None, None, None);
+    let mut unreadable_time = None;
     for field in ObjectField::all("restore", &tree)? {
-        let whole_number = || field.node.to_value()?.as_i64().filter(|number| *number >= 0).ok_or_else(|| field.wrong_kind());
-        let time = |warnings: &mut Vec<String>| {
-            let Some(text) = field.node.as_str() else { return whole_number() };
-            warnings.extend(zone_warning(text));
-            parse_time(text)
-        };
         // An empty list must not turn into a restore of everything.
         let names = |names: Vec<String>| if names.is_empty() { Err(field.invalid("it must not be empty")) } else { Ok(names) };
         match field.key {
@@ -137,12 +156,15 @@ fn request_of(call: &Call) -> Result<RestoreRequest> {
                     Some("latest") => At::Latest,
                     Some("now") => At::Now,
                     Some("before_deletion") => At::BeforeDeletion,
-                    _ => At::Time(time(&mut request.warnings)?),
+                    _ => time_of(&field, &mut request.warnings).map(At::Time).unwrap_or_else(|error| {
+                        unreadable_time = Some(error);
+                        At::Latest
+                    }),
                 });
             }
-            "ignore_after" => request.ignore_after_millis = Some(time(&mut request.warnings)?),
+            "ignore_after" => request.ignore_after_millis = Some(time_of(&field, &mut request.warnings)?),
             "timeline" => request.timeline = Some(field.text()?.to_owned()),
-            "mark" => request.mark = Some(whole_number()?.unsigned_abs()),
+            "mark" => request.mark = Some(whole_number(&field)?.unsigned_abs()),
             "key" => request.key = Some(Key::parse(field.text()?)?),
             "without_key" => request.without_key = field.flag()?,
             "indices" => request.indices = names(field.texts()?.iter().flat_map(|text| split_list(text)).collect())?,
@@ -163,7 +185,39 @@ fn request_of(call: &Call) -> Result<RestoreRequest> {
     let at = at.or(request.mark.map(|_| At::Latest));
     let at = at.ok_or_else(|| Error::illegal_argument("[at] is missing: give a time, [latest] or [before_deletion]"))?;
     let digest = Some(restore_request_digest(&tree.to_value()?));
-    Ok(RestoreRequest { at, digest, rename: pattern.zip(replacement), ..request })
+    Ok((RestoreRequest { at, digest, rename: pattern.zip(replacement), ..request }, unreadable_time))
+}
+
+fn documents_request_of(call: &Call) -> Result<DocumentsRequest> {
+    let body = call.required_body()?;
+    let tree = json::parse_tree(&body)?;
+    let mut selection =
+        RestoreRequest { repository: call.value("repository").to_owned(), at: At::BeforeDeletion, ..RestoreRequest::default() };
+    let mut task = None;
+    for field in ObjectField::all("restore_documents", &tree)? {
+        match field.key {
+            "at" if field.node.as_str() == Some("before_deletion") => {}
+            "at" => selection.at = At::Time(time_of(&field, &mut selection.warnings)?),
+            "indices" => selection.indices = field.texts()?.iter().flat_map(|text| split_list(text)).collect(),
+            "key" => selection.key = Some(Key::parse(field.text()?)?),
+            "task" => task = Some(field.text()?.to_owned()),
+            _ => return Err(field.unknown()),
+        }
+    }
+    if selection.indices.is_empty() {
+        return Err(Error::illegal_argument("[indices] is missing: name the indices, aliases or data streams that have lost documents"));
+    }
+    Ok(DocumentsRequest { selection, task, is_dry_run: call.params.bool("dry_run", false)? })
+}
+
+fn whole_number(field: &ObjectField<'_>) -> Result<i64> {
+    field.node.to_value()?.as_i64().filter(|number| *number >= 0).ok_or_else(|| field.wrong_kind())
+}
+
+fn time_of(field: &ObjectField<'_>, warnings: &mut Vec<String>) -> Result<i64> {
+    let Some(text) = field.node.as_str() else { return whole_number(field) };
+    warnings.extend(zone_warning(text));
+    parse_time(text)
 }
 
 /// Returns the `parts` of the body. The default is all.

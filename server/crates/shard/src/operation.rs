@@ -64,6 +64,9 @@ pub enum Condition {
     /// The document is copied from another index with this version, which replaces any other. No other node can ask for it.
     #[serde(skip)]
     Copied(i64),
+    /// No operation on the document is above this one. A delete counts while its tombstone lasts. No other node can ask for it.
+    #[serde(skip)]
+    UntouchedSince(SeqNo),
 }
 
 /// A write whose document has been parsed and can be indexed.

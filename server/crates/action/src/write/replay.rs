@@ -45,6 +45,21 @@ pub struct ReplayRequest {
 /// The index is blocked, or memory is short. Nothing was written then.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: ReplayRequest) -> Result<Vec<Result<()>>> {
+    write_all(services, context, request, Condition::None).await
+}
+
+/// As [`execute`], on the node of the primary. A document that must not exist is also refused if its id has had an operation above
+/// `observed`, such as another delete.
+///
+/// # Errors
+/// As [`execute`].
+#[tandem_common::boxed]
+pub async fn recreate(services: &Services, context: &Context, request: ReplayRequest, observed: SeqNo) -> Result<Vec<Result<()>>> {
+    write_all(services, context, request, Condition::UntouchedSince(observed)).await
+}
+
+/// `if_absent` is the condition of the writes that replace nothing.
+async fn write_all(services: &Services, context: &Context, request: ReplayRequest, if_absent: Condition) -> Result<Vec<Result<()>>> {
     let ReplayRequest { index, shard, writes, may_add_fields } = request;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
@@ -61,7 +76,7 @@ pub async fn execute(services: &Services, context: &Context, request: ReplayRequ
     };
     let mut outcomes: Vec<Result<()>> = vec![Err(Error::internal("the document was not answered for")); writes.len()];
     for (position, write) in writes.into_iter().enumerate() {
-        match item_of(&index, write).and_then(|item| permissions.require_write(&item.action, &index.name).map(|()| item)) {
+        match item_of(&index, write, if_absent).and_then(|item| permissions.require_write(&item.action, &index.name).map(|()| item)) {
             Ok(item) => bulk.items.push((position, item)),
             Err(error) => outcomes[position] = Err(error),
         }
@@ -77,7 +92,7 @@ pub async fn execute(services: &Services, context: &Context, request: ReplayRequ
     Ok(outcomes)
 }
 
-fn item_of(index: &IndexMetadata, write: ConditionalWrite) -> Result<ShardItem> {
+fn item_of(index: &IndexMetadata, write: ConditionalWrite, if_absent: Condition) -> Result<ShardItem> {
     let ConditionalWrite { id, routing, source, replaces } = write;
     if routing.is_none() && index.mapping.routing_required() {
         return Err(Error::RoutingMissing { index: index.name.clone(), id });
@@ -93,7 +108,7 @@ fn item_of(index: &IndexMetadata, write: ConditionalWrite) -> Result<ShardItem> 
         (None, Some(_)) => DocumentAction::Delete,
         (None, None) => return Err(Error::illegal_argument(format!("there is no document [{id}] to delete"))),
     };
-    let condition = replaces.map_or(Condition::None, |(seq_no, primary_term)| Condition::IfSeqNo { seq_no, primary_term });
+    let condition = replaces.map_or(if_absent, |(seq_no, primary_term)| Condition::IfSeqNo { seq_no, primary_term });
     Ok(ShardItem { id, generated: false, action, routing, condition })
 }
 

@@ -29,6 +29,9 @@ pub struct ArchiveTimelineJson {
     pub is_live: bool,
     pub from_millis: Option<i64>,
     pub to_millis: Option<i64>,
+    /// The same with the timelines that failovers join to it without a gap. Absent in release 0.12.
+    pub restorable_from_millis: Option<i64>,
+    pub restorable_to_millis: Option<i64>,
 }
 
 #[response]
@@ -95,6 +98,9 @@ pub struct RestorePlanJson {
     /// What the timeline can reach.
     pub from_millis: i64,
     pub to_millis: i64,
+    /// The same with the timelines that failovers join to it without a gap. Absent in release 0.12.
+    pub restorable_from_millis: Option<i64>,
+    pub restorable_to_millis: Option<i64>,
     pub indices: Vec<PlannedIndexJson>,
     pub definitions: Vec<RestoredDefinitionJson>,
     pub left_out: Vec<NotRestoredJson>,
@@ -177,6 +183,37 @@ pub struct RestoreFailureJson {
 pub struct RestoresJson {
     pub restores: Vec<ProgressJson>,
     pub off: Vec<String>,
+}
+
+/// The documents of a delete by query that are back in their indices, or would come back.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestoredDocumentsJson {
+    pub dry_run: bool,
+    /// The delete by query: its id, who sent it, the names in its URL, and when it began.
+    pub task: String,
+    pub user: Option<String>,
+    pub target: String,
+    pub started_millis: i64,
+    /// The sums of the indices.
+    pub restored: u64,
+    pub skipped: u64,
+    pub indices: Vec<RestoredDocumentsOfIndexJson>,
+    pub warnings: Vec<String>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestoredDocumentsOfIndexJson {
+    pub name: String,
+    pub restored: u64,
+    /// The ids that were written or deleted since.
+    pub skipped: u64,
+    /// The documents that the index refuses now, and the type of the first refusal.
+    pub failed: u64,
+    pub failure_type: Option<String>,
+    /// Why a shard has not finished. The counts leave it out.
+    pub error: Option<String>,
 }
 
 /// What a restore of the whole cluster still keeps off.

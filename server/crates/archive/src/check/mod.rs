@@ -14,6 +14,7 @@ pub use shard::{Compared, HANDLERS};
 use crate::format::{Catalogue, Key, Secrets, TimelineStore};
 use crate::read::logs::whole_shards;
 use crate::read::verify::{Depth, verify};
+use crate::scratch::detached;
 use crate::write::consistent_point::archived;
 use crate::write::definitions::split;
 use crate::write::files;
@@ -32,7 +33,7 @@ use tandem_state::command::archive::ArchiveCommand;
 use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
-use tokio::sync::{Mutex, oneshot};
+use tokio::sync::Mutex;
 
 const ACTION: Action = Action("internal:archive/check");
 /// A sample ends with the shard that takes it to one of these bounds.
@@ -68,7 +69,7 @@ struct Turn(Arc<Mutex<()>>);
 pub async fn run(services: &CcrServices, indices: Vec<String>) -> Result<Report> {
     let turn = Arc::clone(&services.memory::<Turn>().0).lock_owned().await;
     let owned = services.clone();
-    detached(services, async move {
+    detached(services, "archive-check", async move {
         let _turn = turn;
         execute(&owned, indices).await
     })
@@ -244,13 +245,6 @@ async fn ask_primary(services: &CcrServices, key: &ShardKey) -> Result<Compared>
     let node = node.ok_or_else(|| Error::UnavailableShards { reason: "primary shard is not active".into() })?;
     let context = Context::with_timeout(Subject::Node, ACTION, STEP_LIMIT);
     ask(services, &context, &node, CompareShard(key.clone()), STEP_LIMIT).await
-}
-
-/// Runs `work` in a task that outlives the caller, so that it cleans up and records its outcome, and has no budget.
-async fn detached<T: Send + 'static>(services: &CcrServices, work: impl Future<Output = Result<T>> + Send + 'static) -> Result<T> {
-    let (sender, receiver) = oneshot::channel();
-    services.tasks.spawn("archive-check", async move { drop(sender.send(work.await)) });
-    receiver.await.unwrap_or_else(|_| Err(Error::IllegalState { reason: "the node has stopped during the check".into() }))
 }
 
 fn timed_out() -> Error {

@@ -4,29 +4,26 @@
 //! operation.
 
 use super::newest::{Marks, config_of};
-use super::{STEP_LIMIT, detached, timed_out};
+use super::{STEP_LIMIT, timed_out};
 use crate::format::{Catalogue, Key, MarkId, TimelineStore};
 use crate::read::logs::Logs;
+use crate::scratch::{ScratchFolder, detached};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use tandem_common::env::{clock, fs};
-use tandem_common::units::format_bytes;
-use tandem_common::{Error, HistoryId, IndexUuid, Result, SeqNo, blocking};
+use tandem_common::env::clock;
+use tandem_common::{Error, HistoryId, Result, SeqNo};
 use tandem_following::CcrServices;
 use tandem_index::searcher::ShardSearcher;
 use tandem_indices::ShardKey;
 use tandem_indices::history::digests;
 use tandem_indices::recovery::progress::RecoveryProgress;
+use tandem_shard::IndexShard;
 use tandem_shard::delta::{ALL_OPERATIONS, Digest, DigestMethod};
-use tandem_shard::{IndexBuffer, IndexShard, OpenShard};
 use tokio::sync::Mutex;
 
-/// The scratch folder is that of an index with this UUID. So a node that starts removes it, with the data of deleted indices.
+/// The name of the scratch folder.
 const SCRATCH: &str = "archive-check";
-/// The rebuilt shard has an indexing buffer of its own, so that it holds back no write.
-const BUFFER_BYTES: usize = 64 << 20;
 /// The free space must be this many times the size of the shard.
 const SPACE_FACTOR: u64 = 4;
 
@@ -65,25 +62,21 @@ tandem_action::requests! {
 async fn in_scratch(services: &CcrServices, key: ShardKey) -> Result<Compared> {
     let turn = Arc::clone(&services.memory::<Scratch>().0).lock_owned().await;
     let owned = services.clone();
-    detached(services, async move {
-        let (_turn, mut folder) = (turn, owned.indices.shard_folder(&(IndexUuid(SCRATCH.to_owned()), 0)));
-        folder.pop();
-        remove(folder.clone()).await?;
+    detached(services, "archive-check", async move {
+        let _turn = turn;
+        let folder = ScratchFolder::new(&owned, SCRATCH);
+        folder.remove().await?;
         let compared = clock::timeout(STEP_LIMIT, compare(&owned, &key, &folder)).await;
-        let removed = remove(folder).await;
+        let removed = folder.remove().await;
         compared.unwrap_or_else(|| Err(timed_out())).and_then(|compared| removed.map(|()| compared))
     })
     .await
 }
 
-async fn remove(folder: PathBuf) -> Result<()> {
-    blocking::run(move || Ok(fs::remove_folder(&folder)?)).await
-}
-
 #[tandem_common::boxed]
-async fn compare(services: &CcrServices, key: &ShardKey, folder: &Path) -> Result<Compared> {
+async fn compare(services: &CcrServices, key: &ShardKey, folder: &ScratchFolder) -> Result<Compared> {
     let primary = services.primary_here(&key.0, key.1).await?;
-    check_space(services.indices.shard_folder(key), primary.stats().store_bytes).await?;
+    folder.require_space(primary.stats().store_bytes.saturating_mul(SPACE_FACTOR), "its check").await?;
     primary.refresh().await?;
     let (searcher, history) = (primary.searcher(), primary.history().history);
     drop(primary);
@@ -94,21 +87,12 @@ async fn compare(services: &CcrServices, key: &ShardKey, folder: &Path) -> Resul
     let archive_key = Key::parse(&config_of(&services.cluster.state())?.key.0)?;
     let archive_key = store.describe().await?.is_encrypted.then_some(archive_key);
     let logs = Logs::read(&store, id, &catalogue, &BTreeSet::from([key.clone()]), archive_key).await?;
-    let open = parameters(services, &catalogue, key, folder).await?;
+    let index = catalogue.indices.get(&key.0).ok_or_else(|| Error::internal("a restore point has a shard without its index"))?;
+    let open = folder.shard(services, index, key.1).await?;
     let rebuilt = logs.rebuild(key, Some(checkpoint), open, &RecoveryProgress::default()).await?;
     let restored = digest_at(services, &rebuilt, checkpoint).await;
     let closed = rebuilt.close().await;
     restored.and_then(|restored| closed.map(|()| Compared { checkpoint, live, restored }))
-}
-
-async fn check_space(disk: PathBuf, bytes: u64) -> Result<()> {
-    let (available, needed) = (blocking::run(move || Ok(fs::disk_space(&disk)?)).await?.available, bytes.saturating_mul(SPACE_FACTOR));
-    if available < needed {
-        let reason =
-            format!("its check needs [{}] of free disk space, and its node has [{}]", format_bytes(needed), format_bytes(available));
-        return Err(Error::IllegalState { reason });
-    }
-    Ok(())
 }
 
 /// Waits for a mark that has a shard up to `checkpoint` in `history`.
@@ -132,24 +116,6 @@ async fn covering(
             lack => marks.object(lack.unwrap_or_else(|| format!("the newest restore point does not have operation [{checkpoint}]"))),
         }
     }
-}
-
-/// Returns the parameters of a shard in `folder`, with the mapping and the settings that the archive has.
-#[tandem_common::boxed]
-async fn parameters(services: &CcrServices, catalogue: &Catalogue, key: &ShardKey, folder: &Path) -> Result<OpenShard> {
-    let index = catalogue.indices.get(&key.0).ok_or_else(|| Error::internal("a restore point has a shard without its index"))?;
-    let (indices, of) = (Arc::clone(&services.indices), Arc::clone(index));
-    let analysis = blocking::run(move || indices.analyzers_of(&of)).await?;
-    Ok(OpenShard {
-        shard: index.shard_id(key.1),
-        path: folder.join(key.1.to_string()),
-        mapping: Arc::clone(&index.mapping),
-        analysis,
-        settings: Arc::clone(&index.settings),
-        tasks: services.tasks.clone(),
-        buffer: IndexBuffer::new(BUFFER_BYTES),
-        ceiling: None,
-    })
 }
 
 async fn digest_at(services: &CcrServices, shard: &IndexShard, checkpoint: SeqNo) -> Result<Digest> {

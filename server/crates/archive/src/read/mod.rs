@@ -4,6 +4,7 @@ pub mod coverage;
 pub mod events;
 pub mod logs;
 pub mod needs;
+pub(crate) mod operations;
 mod overlap;
 pub mod reach;
 mod rebuild;

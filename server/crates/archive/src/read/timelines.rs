@@ -265,6 +265,23 @@ impl Survey {
         std::iter::successors(Some(head), before).take(self.lines.len())
     }
 
+    /// Returns the first and the last time that can be restored in a timeline, and in those that failovers join to it without a gap.
+    pub fn restorable_range(&self, id: &str) -> Option<(i64, i64)> {
+        let line = self.get(id)?;
+        let first = std::iter::successors(Some(line), |line| self.continued_parent(line)).take(self.lines.len()).last()?;
+        let successor = |parent: &&Line| {
+            self.lines.iter().rfind(|line| self.continued_parent(line).is_some_and(|own| own.record.id == parent.record.id))
+        };
+        let last = std::iter::successors(Some(line), successor).take(self.lines.len()).last()?;
+        Some((first.extent?.oldest.at_millis, last.extent?.newest.at_millis))
+    }
+
+    /// Returns the timeline that `line` continues without a gap, unless the beginning of `line` has expired.
+    fn continued_parent<'a>(&'a self, line: &'a Line) -> Option<&'a Line> {
+        let parent = self.predecessor(line)?;
+        (parent.extent?.continued_millis == Some(line.extent?.oldest.at_millis)).then_some(parent)
+    }
+
     /// Describes the timelines with marks beyond those of `newest` and `earlier`.
     pub fn besides(&self, newest: &Period, earlier: &[Period]) -> Vec<String> {
         let is_whole =
@@ -435,6 +452,8 @@ mod tests {
             survey.extend_continued(&[interrupted.to_owned()].into());
             assert_eq!([50, 51].map(|minute| chosen_in(&survey, Some(minute), None)), ["a", "b"]);
             assert_eq!(survey.lines[0].extent.unwrap().covers(51 * MINUTE - 1), is_covered);
+            let expected = if is_covered { [(1, NOW), (1, NOW)] } else { [(1, end_of_a), (51, NOW)] };
+            assert_eq!(["a", "b"].map(|id| survey.restorable_range(id)), expected.map(|(from, to)| Some((from * MINUTE, to * MINUTE))));
         }
     }
 

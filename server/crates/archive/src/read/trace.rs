@@ -80,6 +80,32 @@ pub(super) fn traces(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, s
     Ok(by_mark.into_iter().map(|((timeline, mark), ranges)| Trace::new(store.sibling(timeline), mark, ranges)).collect())
 }
 
+/// Returns the spans of one shard above `after` and up to `last`, newest first, for as far as they have no hole. It goes back through
+/// the marks from `newest` to that with the number `since`.
+#[tandem_common::boxed]
+pub(super) async fn spans_back(
+    store: &TimelineStore,
+    (since, newest): (u64, MarkId),
+    shard: ShardKey,
+    after: SeqNo,
+    mut last: SeqNo,
+) -> Result<Vec<(BlockLocation, SpanLocation)>> {
+    let index = shard.0.clone();
+    let range = LogRange { shard, last, after, missing: last, since, index_name: index.to_string(), index };
+    let mut trace = Trace::new(store.clone(), newest, vec![range]);
+    let mut spans = Vec::new();
+    while trace.next.is_some_and(|id| id.number >= since)
+        && let Some(found) = trace.step().await?
+    {
+        for (_, span) in found.spans {
+            let count = (last.0 - span.first.0 + 1) as u32;
+            last = SeqNo(span.first.0 - 1);
+            spans.push((found.blocks[span.block as usize].clone(), SpanLocation { count, ..span }));
+        }
+    }
+    Ok(spans)
+}
+
 impl Trace {
     fn new(store: TimelineStore, start: MarkId, ranges: Vec<LogRange>) -> Self {
         let mut open = BTreeMap::<IndexUuid, BTreeMap<u32, usize>>::new();

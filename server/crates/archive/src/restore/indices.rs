@@ -1,7 +1,7 @@
 //! The indices of a restore: which, from which mark, and what they become in this cluster.
 
 use super::selection::Selection;
-use super::{At, point_of};
+use super::{At, last_whole, point_of};
 use crate::format::{Event, Lack, MarkId};
 use crate::read::refusal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,7 +84,10 @@ impl Selection<'_> {
                 Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
                 Err(reason) => {
                     let (name, others) = (selected.name, &self.others);
-                    return Err(refusal(format!("[{name}] cannot be restored: {reason}. Choose another time, or set [partial]{others}")));
+                    let whole = last_whole::time_advice(state, Arc::clone(&self.store.repository), request).await;
+                    return Err(refusal(format!(
+                        "[{name}] cannot be restored: {reason}{whole}. Choose another time, or set [partial]{others}"
+                    )));
                 }
             }
         }
@@ -205,7 +208,10 @@ fn check_name(state: &ClusterState, name: &str, source: &str, mark: MarkId) -> R
         } else {
             ""
         };
-        return Err(refusal(format!("index [{name}] exists. Restore it under another name, or {advice}{caution}")));
+        return Err(refusal(format!(
+            "index [{name}] exists. To undo a delete by query and keep all later writes, use [_restore_documents]. Otherwise restore it \
+             under another name, or, which loses all its later writes, {advice}{caution}"
+        )));
     }
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! Finds the last time that can still be restored when newer objects are missing, as in a replica of the bucket that lags.
+//! Finds the last time that can be restored whole, for a refusal: newer objects may be missing, as in a replica of the bucket that lags, or
+//! newer restore points may lack an index, as just after a shrink.
 //!
 //! It steps back in growing steps and then bisects, so it assumes that what is whole comes before what is not. The time that it names
 //! is verified in any case.
@@ -22,6 +23,8 @@ use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// How long the search may take. After that the refusal names the best time so far.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
+/// The same for each search of [`time_advice`], which a mistyped time must not keep waiting.
+const TIME_SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What a restore to one mark would meet.
 enum Probe {
@@ -29,6 +32,8 @@ enum Probe {
     Whole(MarkId),
     /// No object is missing, but the mark is inconsistent or lacks an index.
     Unsuitable,
+    /// The mark does not know a requested index.
+    Unknown,
     /// An object is missing or damaged.
     Broken,
 }
@@ -41,6 +46,32 @@ pub(super) async fn advice(state: &ClusterState, repository: Arc<Repository>, re
     let Some((timeline, id)) = best else { return String::new() };
     let which = if matches!(outcome, Some(Ok(()))) { "the last" } else { "an earlier" };
     format!("; {which} time that can be restored whole is [{}] in timeline [{timeline}]", iso_time(id.at_millis))
+}
+
+/// Adds the last whole time to the refusal of a time. Other errors stay as they are.
+#[tandem_common::boxed]
+pub(super) async fn with_advice(error: Error, state: &ClusterState, repository: Arc<Repository>, request: &RestoreRequest) -> Error {
+    if error.status() != 400 {
+        return error;
+    }
+    let advice = time_advice(state, repository, request).await;
+    Error::named(error.type_name(), error.status(), format!("{error}{advice}"))
+}
+
+/// Returns the end of the refusal of the time of `request`: the last whole time before it, or else the last of all.
+#[tandem_common::boxed]
+pub(super) async fn time_advice(state: &ClusterState, repository: Arc<Repository>, request: &RestoreRequest) -> String {
+    let latest = RestoreRequest { at: At::Latest, mark: None, ..request.clone() };
+    let earlier = matches!(request.at, At::Time(_)).then_some((request, " before that"));
+    for (request, which) in earlier.into_iter().chain([(&latest, "")]) {
+        let mut best = None;
+        let outcome = clock::timeout(TIME_SEARCH_TIMEOUT, search(state, Arc::clone(&repository), request, &mut best)).await;
+        if let Some((_, id)) = best {
+            let last = if matches!(outcome, Some(Ok(()))) { "the last" } else { "a" };
+            return format!("; {last} time{which} that can be restored whole is [{}]", iso_time(id.at_millis));
+        }
+    }
+    String::new()
 }
 
 #[tandem_common::boxed]
@@ -76,7 +107,7 @@ async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, b
         step = step.saturating_mul(4);
         match probe(period, number, request).await? {
             Probe::Broken => high = number,
-            Probe::Unsuitable => low = number + 1,
+            Probe::Unsuitable | Probe::Unknown => low = number + 1,
             Probe::Whole(id) => {
                 *best = Some((period.store.timeline.clone(), id));
                 low = number + 1;
@@ -84,10 +115,17 @@ async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, b
         }
     }
     let first = best.as_ref().map_or(oldest, |(_, id)| id.number + 1);
+    let mut has_seen_index = false;
     for number in (first..low).rev() {
-        if let Probe::Whole(id) = probe(period, number, request).await? {
-            *best = Some((period.store.timeline.clone(), id));
-            break;
+        match probe(period, number, request).await? {
+            Probe::Whole(id) => {
+                *best = Some((period.store.timeline.clone(), id));
+                break;
+            }
+            // The index was created here, so no earlier mark has it.
+            Probe::Unknown if has_seen_index => break,
+            Probe::Unsuitable => has_seen_index = true,
+            Probe::Unknown | Probe::Broken => {}
         }
     }
     Ok(())
@@ -100,10 +138,8 @@ async fn probe(period: &Period, number: u64, request: &RestoreRequest) -> Result
         Err(Error::Corrupt { .. }) => return Ok(Probe::Broken),
         opened => opened?,
     };
-    let indices = requested(&catalogue, request);
-    let Ok(shards) = indices.and_then(|indices| whole_shards(&period.store, id, &catalogue, &indices)) else {
-        return Ok(Probe::Unsuitable);
-    };
+    let Ok(indices) = requested(&catalogue, request) else { return Ok(Probe::Unknown) };
+    let Ok(shards) = whole_shards(&period.store, id, &catalogue, &indices) else { return Ok(Probe::Unsuitable) };
     match verify(&period.store, id, &catalogue, &shards, Depth::Quick).await {
         Ok(()) if mark.is_consistent => Ok(Probe::Whole(id)),
         Ok(()) => Ok(Probe::Unsuitable),

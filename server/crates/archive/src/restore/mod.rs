@@ -7,6 +7,7 @@
 
 mod definitions;
 mod deletions;
+pub mod documents;
 mod estimate;
 mod files;
 mod indices;
@@ -31,7 +32,7 @@ use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::security::caller::require_full_admin;
 use tandem_common::units::iso_time;
-use tandem_common::{Context, Result, Settings, log};
+use tandem_common::{Context, Error, Result, Settings, log};
 use tandem_following::CcrServices;
 use tandem_security::{access, audit};
 use tandem_state::archive_restores::{ArchivePoint, Switch};
@@ -111,6 +112,19 @@ pub async fn dry_run(services: &CcrServices, context: &Context, request: &Restor
     let (plan, _) = plan::make(services, context, request).await?;
     authorize_plan(services, context, &plan)?;
     Ok(plan)
+}
+
+/// Adds the last time that can be restored whole to the refusal of a time that cannot be read.
+#[tandem_common::boxed]
+pub async fn explain_unreadable_time(services: &CcrServices, context: &Context, request: &RestoreRequest, error: Error) -> Error {
+    let state = services.cluster.state();
+    if authorize(services, context, request).is_err() {
+        return error;
+    }
+    match services.repositories.get(&state, &request.repository).await {
+        Ok(repository) => last_whole::with_advice(error, &state, repository, request).await,
+        Err(_) => error,
+    }
 }
 
 /// Starts a restore, and returns its id with its plan.

@@ -42,6 +42,8 @@ pub struct Plan {
     pub from_millis: i64,
     /// The newest one.
     pub to_millis: i64,
+    /// The first and the last time that can be restored, also in the timelines that failovers join to it without a gap.
+    pub restorable_millis: (i64, i64),
     /// The indices, in the order in which they are restored.
     pub indices: Vec<PlannedIndex>,
     /// The definitions.
@@ -119,11 +121,11 @@ async fn make_from(
     let first_wave = if is_ordered { put_in_order(&state, request, &mut restore, &mut indices) } else { BTreeSet::new() };
     let estimate = tracing + duration(&state, &work, &first_wave);
 
-    let Selection { extent, mut warnings, .. } = selection;
+    let Selection { extent, restorable_millis, mut warnings, .. } = selection;
     let (copy, tried) = (ClusterState::clone(&state), restore.clone());
     warnings.extend(blocking::run(move || try_out(copy, &tried)).await?);
     let (from_millis, to_millis, is_whole) = (extent.oldest.at_millis, extent.newest.at_millis, request.is_whole());
-    Ok((Plan { point, is_whole, from_millis, to_millis, indices, definitions, left_out, estimate, warnings }, restore))
+    Ok((Plan { point, is_whole, from_millis, to_millis, restorable_millis, indices, definitions, left_out, estimate, warnings }, restore))
 }
 
 fn authorize_names(services: &CcrServices, context: &Context, Restored { index, archived, .. }: &Restored) -> Result<()> {

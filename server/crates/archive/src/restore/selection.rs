@@ -1,7 +1,7 @@
 //! Finds the timeline and the marks of a restore, and keeps the catalogues that it has read.
 
 use super::deletions::{between_timelines, has_deletion, require_archived};
-use super::{At, RestoreRequest, undo};
+use super::{At, RestoreRequest, last_whole, undo};
 use crate::format::{Catalogue, Event, MarkId, TimelineStore};
 use crate::read::coverage::Coverage;
 use crate::read::reach::Extent;
@@ -22,6 +22,8 @@ pub(super) struct Selection<'a> {
     pub(super) request: &'a RestoreRequest,
     pub(super) store: TimelineStore,
     pub(super) extent: Extent,
+    /// The first and the last time that can be restored, across failovers without a gap.
+    pub(super) restorable_millis: (i64, i64),
     /// The mark of the request. For [`At::BeforeDeletion`], the last one before which a deletion counts.
     pub(super) mark: MarkId,
     /// For [`At::BeforeDeletion`]: the events, oldest first.
@@ -48,15 +50,25 @@ impl<'a> Selection<'a> {
             At::Now if !matches!(coverage, Coverage::Until(_)) => Some(clock::wall_millis()),
             At::Now | At::Latest | At::BeforeDeletion => None,
         };
-        let (mut period, earlier) =
-            survey.open(repository, request.timeline.as_deref(), time, own_timeline(state).filter(|_| !request.is_whole())).await?;
+        let (mut period, earlier) = survey
+            .open(Arc::clone(&repository), request.timeline.as_deref(), time, own_timeline(state).filter(|_| !request.is_whole()))
+            .await?;
         let mut warnings = request.warnings.clone();
         let mut events = Vec::new();
         let mut mark = match (request.mark, time) {
             (Some(number), _) => period.extent.mark_numbered(&period.store, number).await?,
             (None, Some(millis)) => {
-                let found = period.extent.mark_at(&period.store, time_in(state, &period, coverage, millis)?, &mut warnings).await;
-                found.map_err(|error| survey.point_elsewhere(error, &period.store.timeline, millis))?
+                let found = match time_in(state, &period, coverage, millis) {
+                    Ok(archived_millis) => period.extent.mark_at(&period.store, archived_millis, &mut warnings).await,
+                    Err(error) => return Err(last_whole::with_advice(error, state, repository, request).await),
+                };
+                match found {
+                    Ok(mark) => mark,
+                    Err(error) => {
+                        let error = last_whole::with_advice(error, state, repository, request).await;
+                        return Err(survey.point_elsewhere(error, &period.store.timeline, millis));
+                    }
+                }
             }
             (None, None) => {
                 if request.at == At::BeforeDeletion && request.ignore_after_millis.is_none() {
@@ -109,7 +121,20 @@ impl<'a> Selection<'a> {
             others.extend(["; there is also timeline ", other.summary().as_str()]);
         }
         let timeline_ends = timeline_ends(&survey, &store.timeline, extent.newest);
-        Ok(Selection { state, request, store, extent, mark, events, others, warnings, timeline_ends, catalogues: BTreeMap::new() })
+        let restorable_millis = survey.restorable_range(&store.timeline).unwrap_or((extent.oldest.at_millis, extent.newest.at_millis));
+        Ok(Selection {
+            state,
+            request,
+            store,
+            extent,
+            restorable_millis,
+            mark,
+            events,
+            others,
+            warnings,
+            timeline_ends,
+            catalogues: BTreeMap::new(),
+        })
     }
 
     /// Reads the catalogue of a mark.

@@ -2,11 +2,13 @@
 
 use tandem_api::archive::{
     ArchiveEventJson, ArchiveParentJson, ArchiveTimelineJson, EventsJson, NotRestoredJson, OffJson, PlannedIndexJson, ProgressJson,
-    RestoreFailureJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, TimelinesJson,
+    RestoreFailureJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, RestoredDocumentsJson,
+    RestoredDocumentsOfIndexJson, TimelinesJson,
 };
 use tandem_archive::format::{Event, EventKind};
 use tandem_archive::read::events::Events;
 use tandem_archive::read::timelines::{Line, Survey};
+use tandem_archive::restore::documents::{DocumentsReport, IndexReport};
 use tandem_archive::restore::{Failure, Plan, PlannedDefinition, PlannedIndex, Progress, Stage};
 use tandem_common::units::iso_time;
 use tandem_state::ClusterState;
@@ -32,6 +34,8 @@ pub(super) fn timelines_json(survey: &Survey, own: Option<&str>) -> TimelinesJso
         is_live: *is_live,
         from_millis: extent.map(|extent| extent.oldest.at_millis),
         to_millis: extent.map(|extent| extent.newest.at_millis),
+        restorable_from_millis: survey.restorable_range(&record.id).map(|(from, _)| from),
+        restorable_to_millis: survey.restorable_range(&record.id).map(|(_, to)| to),
     };
     let chosen = survey.choose(None, own).ok().map(|line| line.record.id.clone());
     TimelinesJson { timelines: survey.lines.iter().map(timeline).collect(), chosen, problems: survey.problems.clone() }
@@ -107,6 +111,8 @@ pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJso
         whole_cluster: plan.is_whole,
         from_millis: plan.from_millis,
         to_millis: plan.to_millis,
+        restorable_from_millis: Some(plan.restorable_millis.0),
+        restorable_to_millis: Some(plan.restorable_millis.1),
         bytes: plan.indices.iter().map(|index| index.bytes).sum(),
         operations: plan.indices.iter().map(|index| index.operations).sum(),
         indices: plan.indices.into_iter().map(index).collect(),
@@ -118,6 +124,28 @@ pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJso
     };
     let progress = progress.map(progress_json);
     RestoreJson { id: progress.as_ref().map(|progress| progress.id.clone()), plan, progress }
+}
+
+pub(super) fn documents_json(DocumentsReport { task, indices, warnings }: DocumentsReport, dry_run: bool) -> RestoredDocumentsJson {
+    let index = |IndexReport { name, counts, error }| RestoredDocumentsOfIndexJson {
+        name,
+        restored: counts.restored,
+        skipped: counts.skipped,
+        failed: counts.failed,
+        failure_type: counts.failure_type,
+        error: error.map(|error| error.to_string()),
+    };
+    RestoredDocumentsJson {
+        dry_run,
+        task: task.id,
+        user: task.user,
+        target: task.target,
+        started_millis: task.started_millis,
+        restored: indices.iter().map(|index| index.counts.restored).sum(),
+        skipped: indices.iter().map(|index| index.counts.skipped).sum(),
+        indices: indices.into_iter().map(index).collect(),
+        warnings,
+    }
 }
 
 pub(super) fn progress_json(progress: Progress) -> ProgressJson {

@@ -120,6 +120,7 @@ bodies:
   "P* /_snapshot/{repository}": Repository
   "P* /_snapshot/{repository}/{snapshot}": Snapshot?
   "*/_archive/*/_restore": ArchiveRestore
+  "*/_archive/*/_restore_documents": ArchiveRestoreDocuments
   "*/_retired/{id}/_restore": RestoreRetired?
   "*/_retired/_purge": PurgeRetired
   "*/_restore": Restore?

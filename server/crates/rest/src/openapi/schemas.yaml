@@ -385,6 +385,7 @@ ArchiveRestore:
   partial: boolean
   index_settings: object
   ignore_index_settings: [string]
+ArchiveRestoreDocuments: {indices!: Indices, at: string|integer, task: string, key: string}
 ArchiveStart: {repository: string, interval: time, retention: time, check_every: time, key: string, new_timeline: boolean, dry_run: boolean}
 ArchiveCheck: {indices: Indices}
 ArchiveTurnOn: {parts: [string]}
