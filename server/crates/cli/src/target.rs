@@ -51,6 +51,13 @@ pub(crate) struct Target {
     pub(crate) data: Option<PathBuf>,
 }
 
+/// Whether a loopback URL gets the CA and the first password of `path.data`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DefaultFolder {
+    Used,
+    Ignored,
+}
+
 /// The options of a command that also calls the leader's cluster.
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct LeaderTarget {
@@ -185,13 +192,15 @@ impl Target {
     /// # Errors
     /// A file cannot be read; a user has no password.
     pub(crate) fn resolve(&self) -> Result<(String, Access)> {
-        let (url, mut access) = self.resolve_as_given()?;
-        if self.saved_context()?.is_some() {
-            return Ok((url, access));
+        if let Some((_, saved)) = self.saved_context()? {
+            return self.resolve_context(&saved);
         }
 
         // A command that has all it needs must not fail for a damaged file.
         let all = Contexts::load().unwrap_or_default();
+        // The default data folder is only a guess at which cluster a loopback URL leads to.
+        let is_saved = self.named_url().is_some_and(|url| all.find_for_url(&url).is_some());
+        let (url, mut access) = self.resolve_options(if is_saved { DefaultFolder::Ignored } else { DefaultFolder::Used })?;
         // Another authority means another cluster, as behind a port that is forwarded anew.
         let saved = all.find_for_url(&url).map(SavedContext::access);
         if let Some(saved) = saved.filter(|saved| access.trusted.is_none() || access.trusted == saved.trusted) {
@@ -208,15 +217,23 @@ impl Target {
         if let Some((_, saved)) = self.saved_context()? {
             return self.resolve_context(&saved);
         }
+        self.resolve_options(DefaultFolder::Used)
+    }
+
+    fn named_url(&self) -> Option<String> {
+        self.url.clone().or_else(|| variable("TANDEM_URL"))
+    }
+
+    fn resolve_options(&self, default_folder: DefaultFolder) -> Result<(String, Access)> {
         let config = Config::load(&ConfigSources { file: variable("TANDEM_CONFIG").map(PathBuf::from), ..super::environment() });
         // A client command must work even if the node configuration is invalid.
         let config = config.unwrap_or_default();
         let folder = Folder::of(&self.data.clone().unwrap_or_else(|| config.data_path()));
         let is_plain = HTTP_TLS.explicit(&config) == Some(false) || SECURITY_DISABLED.explicit(&config) == Some(true);
         let scheme = if folder.is_secured() && !is_plain { "https" } else { "http" };
-        let url = self.url.clone().or_else(|| variable("TANDEM_URL")).unwrap_or_else(|| format!("{scheme}://127.0.0.1:9200"));
+        let url = self.named_url().unwrap_or_else(|| format!("{scheme}://127.0.0.1:9200"));
         let given = self.cacert.clone().or_else(|| variable("TANDEM_CACERT").map(PathBuf::from));
-        let is_local = self.data.is_some() || is_loopback(&split_url(&url)?.0);
+        let is_local = self.data.is_some() || (is_loopback(&split_url(&url)?.0) && default_folder == DefaultFolder::Used);
         let is_own = url.starts_with("https://") && is_local && given.is_none() && fs::exists(&folder.authority_file());
         let trusted = given.or_else(|| is_own.then(|| folder.authority_file())).map(|path| fs::read(&path)).transpose()?;
         let certificate = self.certificate()?;

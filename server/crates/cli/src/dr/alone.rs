@@ -1,37 +1,45 @@
-//! `tandem dr lead-alone`: lets a leader take writes without a lease, while its standby and its witness are both lost.
+//! `tandem dr lead-alone`: lets a leader take writes while its standby is lost, and without a lease if its witness is lost too.
 
-use crate::api::Api;
+use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::replication::Group;
 use serde_json::Value;
 use std::process::ExitCode;
-use tandem_api::protection::{ProtectionStatus, Site};
+use tandem_api::overview::API;
+use tandem_api::protection::ProtectionStatus;
+use tandem_api::replication::{GroupJson, GroupRole};
 use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct LeadAlone {
-    /// Go on without a quorum of voters. If the standby has taken over, both clusters take writes
+    /// Go on without the standby's answer. If the standby has taken over, both clusters take writes
     #[arg(long)]
     accept_two_leaders: bool,
     #[command(flatten)]
     consent: Consent,
 }
 
-/// A pair whose leader has answered, and reaches nobody.
+/// A pair whose leader has answered, and does not reach its standby.
 struct Isolated<'a> {
     group: &'a str,
     leader: &'a str,
     standby: &'a str,
     waits_for_standby: bool,
+    has_witness: bool,
+    has_lost_witness: bool,
 }
 
 impl LeadAlone {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let status = progress::during("asking the clusters", ProtectionStatus::fetch(api)).await?;
         let status = status.ok_or_else(|| Error::illegal_argument(format!("{} is not Tandem 0.12 or newer", api.url())))?;
-        let pair = Isolated::of(&status, api)?;
+        let role = match &status.group {
+            Some(group) => Some(api.read::<GroupJson>(&format!("{API}/_group/{}", segment(group))).await?.head.role),
+            None => None,
+        };
+        let pair = Isolated::of(&status, role, api)?;
 
         let mut plan = pair.plan();
         if !self.accept_two_leaders && !self.consent.dry_run {
@@ -44,46 +52,88 @@ impl LeadAlone {
         }
 
         // The lease goes last, so that a command which is interrupted in between can be repeated.
+        let mut response = Value::Null;
         if pair.waits_for_standby {
             let path = format!("{}?accept_data_loss=true", Group::path(pair.group, "_alone_after"));
-            api.call("PUT", &path, Some(&Value::from_iter([("alone_after", "1s")]))).await?;
+            response = api.call("PUT", &path, Some(&Value::from_iter([("alone_after", "1s")]))).await?;
         }
-        let response = api.call("DELETE", &format!("{}?accept_two_leaders=true", Group::path(pair.group, "_failover")), None).await?;
-
-        let option = if pair.waits_for_standby { " and --without-standby stop" } else { "" };
-        let mut page = Page::default();
-        page.toned(Tone::Warning, &format!("{} leads alone, without a standby and without automatic failover.", pair.leader));
-        page.line(&format!("When all sites are back, run `tandem protect` again, with --witness{option}."));
-        output.print(&response, &page);
+        if pair.has_lost_witness {
+            response = api.call("DELETE", &format!("{}?accept_two_leaders=true", Group::path(pair.group, "_failover")), None).await?;
+        }
+        output.print(&response, &pair.outcome());
         Ok(ExitCode::SUCCESS)
     }
 }
 
 impl<'a> Isolated<'a> {
-    fn of(status: &'a ProtectionStatus, api: &Api) -> Result<Self> {
+    fn of(status: &'a ProtectionStatus, role: Option<GroupRole>, api: &Api) -> Result<Self> {
         let refuse = |reason: String| Err(Error::illegal_argument(format!("{reason}. See: {}", api.command("dr status"))));
         let here = &status.answered_by;
-        let (Some(group), Some(standby), Some(witness)) = (status.group.as_ref(), status.standby.as_ref(), status.witness.as_ref()) else {
-            return refuse(format!("{here} is in no pair with a witness, and needs no lease"));
+        let (Some(group), Some(standby)) = (status.group.as_ref(), status.standby.as_ref()) else {
+            return refuse(format!("{here} is in no pair, and waits for nobody"));
         };
         if status.leader.name != *here {
             return refuse(format!("{here} does not lead; {} does", status.leader.name));
         }
-        if let Some(Site { name, .. }) = [standby, witness].into_iter().find(|site| site.reachable == Some(true)) {
-            return refuse(format!("{here} reaches {name}, so the voters can decide who leads"));
+        // The status names the winner of an election as the leader, also while its indices still follow.
+        if role != Some(GroupRole::Leader) {
+            let failover = api.command("dr failover --accept-two-leaders");
+            return refuse(format!("{here} was elected, but is not promoted, and would take no writes. To promote it, run `{failover}`"));
+        }
+        if standby.reachable == Some(true) {
+            return refuse(format!("{here} reaches {}, so it need not lead alone", standby.name));
         }
 
         let waits_for_standby = status.replication.as_ref().is_some_and(|pair| pair.without_standby.as_deref() == Some("stop"));
-        Ok(Self { group, leader: here, standby: &standby.name, waits_for_standby })
+        let has_lost_witness = status.witness.as_ref().is_some_and(|witness| witness.reachable != Some(true));
+        if !waits_for_standby && !has_lost_witness {
+            return refuse(format!("the writes of {here} do not wait for {}, so it need not lead alone", standby.name));
+        }
+        Ok(Self { group, leader: here, standby: &standby.name, waits_for_standby, has_witness: status.witness.is_some(), has_lost_witness })
     }
 
     fn plan(&self) -> Plan {
         let Self { leader, standby, .. } = self;
         let mut plan = Plan { fields: Value::from_iter([("leader", *leader)]), ..Plan::default() };
-        plan.subject.line(&format!("{leader} reaches neither {standby} nor the witness."));
         plan.steps.extend(self.waits_for_standby.then(|| format!("{leader} acknowledges writes without {standby}.")));
-        plan.steps.push(format!("{leader} switches automatic failover off, and takes writes without a lease."));
+        if self.has_lost_witness {
+            plan.subject.line(&format!("{leader} reaches neither {standby} nor the witness."));
+            plan.steps.push(format!("{leader} switches automatic failover off, and takes writes without a lease."));
+        } else {
+            plan.subject.line(&format!("{leader} does not reach {standby}."));
+        }
         plan.warnings.push(format!("Make certain that {standby} has not taken over, or both clusters take writes."));
+        plan.warnings.push(format!("Until {standby} has caught up, new writes are lost if {leader} is lost."));
         plan
+    }
+
+    fn outcome(&self) -> Page {
+        let failover = if self.has_lost_witness { " and without automatic failover" } else { "" };
+        let options = [self.has_witness.then_some("--witness"), self.waits_for_standby.then_some("--without-standby stop")];
+        let options = Vec::from_iter(options.into_iter().flatten()).join(" and ");
+        let mut page = Page::default();
+        page.toned(Tone::Warning, &format!("{} leads alone, without a standby{failover}.", self.leader));
+        page.line(&format!("When all sites are back, run `tandem protect` again, with {options}."));
+        page
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_standby_that_has_won_and_is_not_promoted_cannot_lead_alone() {
+        let site = |name: &str| json!({"name": name, "uuid": name, "reachable": name == "west", "takes_writes": false});
+        let status: ProtectionStatus = serde_json::from_value(json!({
+            "state": "unprotected", "headline": "", "answered_by": "west", "group": "standby",
+            "leader": site("west"), "standby": site("east"), "witness": site("witness"), "problems": [], "events": [],
+            "data_loss": {"extent": "unknown", "description": ""}, "failover": {"automatic": true, "reason": ""},
+        }))
+        .unwrap();
+        let api = Api::new(String::new(), Default::default());
+        assert!(Isolated::of(&status, Some(GroupRole::Leader), &api).is_ok());
+        assert!(Isolated::of(&status, Some(GroupRole::Follower), &api).is_err_and(|error| error.to_string().contains("is not promoted")));
     }
 }

@@ -15,7 +15,8 @@ use operation::Operator;
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::pair_operations::RemovalRequest;
-use tandem_common::Result;
+use tandem_api::protection::PAIR_GROUP;
+use tandem_common::{Error, Result};
 
 const API: &str = "/_plugins/_replication/_protection";
 
@@ -59,7 +60,7 @@ enum Verb {
     /// Opens a writable branch of the standby's data for a test application; run it at the standby
     #[command(subcommand)]
     Drill(Rehearse<ThePair>),
-    /// Lets a leader that has lost its standby and its witness take writes again
+    /// Lets a leader that has lost its standby, or also its witness, take writes again
     LeadAlone(alone::LeadAlone),
     /// Suspends automatic failover for a time; replication and fencing go on
     Maintenance {
@@ -96,6 +97,21 @@ enum Window {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    Box::pin(run_verb(arguments, output)).await.map_err(|error| {
+        let original = error.to_string();
+        let reason = as_pair(&original);
+        if reason == original { error } else { Error::named(error.type_name(), error.status(), reason) }
+    })
+}
+
+/// Rewords a text of the routes that a pair shares with other replication groups. Nothing may decide by the result.
+pub(crate) fn as_pair(text: &str) -> String {
+    let phrases = ["the replication group", "replication group", "the group", "group"];
+    let text = text.replace(&format!("no replication group [{PAIR_GROUP}]"), "no pair");
+    phrases.iter().fold(text, |text, phrase| text.replace(&format!("{phrase} [{PAIR_GROUP}]"), "the pair"))
+}
+
+async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let api = arguments.target.api()?;
     let operator = Operator::new(&api, output);
     match &arguments.verb {

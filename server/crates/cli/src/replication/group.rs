@@ -3,6 +3,7 @@
 use super::{Group, health};
 use crate::output::{Page, Tone};
 use crate::words::{counted, listed, seconds};
+use tandem_api::protection::PAIR_GROUP;
 use tandem_api::replication::DelayJson;
 
 fn row(group: &Group) -> (Tone, Vec<String>) {
@@ -49,6 +50,18 @@ fn unassessed_problems(group: &Group) -> Vec<String> {
     }
     notes.extend(group.clones().iter().map(|clones| format!("{name}: {}; see tandem doctor", clones.reason)));
     notes
+}
+
+/// Adds a table with the column `GROUP`. That is left out if all rows are of the pair, whose owner knows no group.
+pub(super) fn add_table_with_groups(page: &mut Page, headings: &[&str], mut rows: Vec<(Tone, Vec<String>)>) {
+    let mut headings = headings.to_vec();
+    if let Some(column) = headings.iter().position(|heading| *heading == "GROUP")
+        && rows.iter().all(|(_, cells)| cells[column] == PAIR_GROUP)
+    {
+        headings.remove(column);
+        rows.iter_mut().for_each(|(_, cells)| drop(cells.remove(column)));
+    }
+    page.table(&headings, &rows);
 }
 
 /// Adds the table of groups.

@@ -184,18 +184,22 @@ fn overview(all: &RehearsalsJson) -> Page {
     if rows.is_empty() {
         page.line("There has been no drill.");
     } else {
-        page.table(&["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], &rows);
+        super::group::add_table_with_groups(&mut page, &["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], rows);
     }
     for one in &all.schedules {
-        page.line(&format!("The next drill of {} is at {}.", one.group, one.next_at));
+        page.line(&format!("The next drill of {} is at {}.", subject(&one.group), one.next_at));
     }
     page
+}
+
+fn subject(group: &str) -> String {
+    if group == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {group}") }
 }
 
 fn report(one: &RehearsalJson) -> Page {
     let mut page = Page::default();
     let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
-    let subject = if one.group == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {}", one.group) };
+    let subject = subject(&one.group);
     page.line(&format!("Drill {} of {subject}, led by {}: {}", one.id, one.leader, one.status));
     page.line(&format!("Started at {}{by}.", one.started_at));
     if let Some(took) = one.opened_in_millis

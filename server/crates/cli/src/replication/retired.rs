@@ -100,7 +100,11 @@ pub(super) fn table(all: &[RetiredJson]) -> Page {
         (Tone::Plain, vec![one.id, one.index, one.group, size, one.retired_at, one.reason])
     };
     let mut page = Page::default();
-    page.table(&["ID", "INDEX", "GROUP", ">SIZE", "RETIRED", "REASON"], &all.iter().cloned().map(row).collect::<Vec<_>>());
+    super::group::add_table_with_groups(
+        &mut page,
+        &["ID", "INDEX", "GROUP", ">SIZE", "RETIRED", "REASON"],
+        all.iter().cloned().map(row).collect(),
+    );
     page
 }
 
