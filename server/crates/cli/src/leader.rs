@@ -1,36 +1,93 @@
-//! Finds the cluster for a command that only the leader of a pair can run.
+//! Finds the cluster for a command that only the leader of a pair can run. Each command states where it runs as a [`RunsAt`].
+//!
+//! A command leaves the cluster that it would reach only if the user has named none, and only for a saved context. A context gets nothing
+//! but its own credentials, and they go to no other address.
 
-use crate::api::Api;
+use crate::answer::entries;
+use crate::api::{Api, segment};
+use crate::context::{self, Contexts};
 use crate::target::Target;
 use crate::words::quoted;
-use crate::{complain, context, progress};
+use crate::{complain, progress};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tandem_api::overview::API;
 use tandem_api::protection::{PAIR_GROUP, ProtectionState, ProtectionStatus};
-use tandem_common::{Error, Result};
+use tandem_api::replication::GroupJson;
+use tandem_common::{Error, Result, join_all};
 
 /// The options that say where and as whom a command runs. Each takes a value.
 const CONNECTION_OPTIONS: [&str; 8] = ["--context", "--url", "--cacert", "--user", "--password-file", "--cert", "--key", "--data"];
+/// It is longer than a node's own wait for the other cluster.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Returns the API of the target, unless that is the standby of a pair. If the user has named no node, returns that of the leader's
-/// saved context instead, which gets only its own credentials. A standby without a witness may create indices of its own, so it stays the
-/// target unless the command `changes_definitions`.
+/// Which cluster of a pair can run a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RunsAt<'a> {
+    /// The one that it reaches.
+    Either,
+    /// Only the leader.
+    Leader,
+    /// The leader, or a standby without a witness that the user has named, which may restore indices of its own.
+    LeaderOrNamedStandby,
+    /// The leader, unless these indices are the standby's own, as those of a drill are.
+    OwnerOf(&'a str),
+    /// The same, or a standby that forwards writes.
+    WriterOf(&'a str),
+}
+
+impl RunsAt<'_> {
+    /// Returns where a restore runs. A standby can plan one, so a dry run may name it.
+    pub(crate) fn for_restore(self, target: &Target, is_dry_run: bool) -> Self {
+        if is_dry_run && target.is_explicit() { Self::Either } else { self }
+    }
+}
+
+/// Returns the API of the cluster that is to run a command.
 ///
 /// # Errors
-/// The target is a standby, and the user has named it, the leader has no context, or not exactly one cluster leads.
-pub(crate) async fn api(target: &Target, changes_definitions: bool) -> Result<Api> {
-    let api = target.api()?;
-    // A user who may not read the status gets the cluster's own refusal later.
-    let Ok(Some(status)) = progress::during("asking who leads", ProtectionStatus::fetch(&api)).await else { return Ok(api) };
-    if status.group.as_deref() != Some(PAIR_GROUP) || (status.witness.is_none() && !changes_definitions) {
-        return Ok(api);
-    }
+/// As [`target`].
+pub(crate) async fn api(given: &Target, runs_at: RunsAt<'_>) -> Result<Api> {
+    Box::pin(target(given, runs_at)).await?.api()
+}
 
-    let (here, leader) = (&status.answered_by, &status.leader.name);
+/// As [`target`] for a command of the leader, but leaves it to a cluster that the user has named to refuse it.
+///
+/// # Errors
+/// As [`target`].
+pub(crate) async fn target_unless_named(given: &Target) -> Result<Target> {
+    Box::pin(target(given, if given.is_explicit() { RunsAt::Either } else { RunsAt::Leader })).await
+}
+
+/// Returns the `given` target, unless that is a standby which cannot run the command, or a cluster that is down. If the user has named no
+/// node, returns the saved context of the same pair's leader instead, and says so.
+///
+/// # Errors
+/// The target is such a standby, and the user has named it, the leader has no context, or not exactly one cluster leads.
+pub(crate) async fn target(given: &Target, runs_at: RunsAt<'_>) -> Result<Target> {
+    if runs_at == RunsAt::Either {
+        return Ok(given.clone());
+    }
+    let api = given.api()?.within(STATUS_TIMEOUT);
+    let status = match progress::during("asking who leads", ProtectionStatus::fetch(&api)).await {
+        Ok(Some(status)) if status.group.as_deref() == Some(PAIR_GROUP) => status,
+        Err(error) if error.is_unreachable_or_timeout() && !given.is_explicit() => {
+            let successor = progress::during("asking who leads", Box::pin(successor_of_current())).await;
+            return Ok(successor.unwrap_or_else(|| given.clone()));
+        }
+        // A user who may not read the status gets the cluster's own refusal later.
+        _ => return Ok(given.clone()),
+    };
+
+    let here = &status.answered_by;
+    let leader = &status.leader.name;
     let refuse = |reason: String| Err(Error::illegal_argument(format!("only the leader can run this, and {reason}")));
-    if status.state == ProtectionState::SplitBrain && !target.is_explicit() {
+    let is_split = status.state == ProtectionState::SplitBrain;
+    if is_split && !given.is_explicit() {
         return refuse(format!("two clusters lead. Name one with --context, or see: {}", api.command("dr status")));
     }
-    if here == leader || status.state == ProtectionState::SplitBrain {
-        return Ok(api);
+    if here == leader || is_split || Box::pin(standby_can_run(runs_at, given, &api, &status)).await {
+        return Ok(given.clone());
     }
     if status.leader.takes_writes != Some(true) {
         return refuse(format!("{here} knows of no cluster that takes writes. See: {}", api.command("dr status")));
@@ -38,18 +95,76 @@ pub(crate) async fn api(target: &Target, changes_definitions: bool) -> Result<Ap
 
     let words = without_connection(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     match context::find_for_uuid(&status.leader.uuid) {
-        Some(name) if !target.is_explicit() => {
-            complain(&format!("{here} is the standby, so this goes to the leader {leader}, with the context {name}"));
-            Target { context: Some(name), ..Target::default() }.api()
+        Some(name) if given.is_explicit() => {
+            refuse(format!("{here} is the standby of {leader}. Run:\n  tandem {words} --context {}", quoted(&name)))
         }
-        Some(name) => refuse(format!("{here} is the standby of {leader}. Run:\n  tandem {words} --context {}", quoted(&name))),
+        // The address of a context may have passed to another cluster since it was saved.
+        Some(name) if Box::pin(status_if_leading(&name)).await.is_some_and(|theirs| theirs.leader.uuid == status.leader.uuid) => {
+            complain(&format!("{here} is the standby, so this goes to the leader {leader}, with the context {name}"));
+            Ok(saved(&name))
+        }
+        Some(name) => refuse(format!(
+            "{here} is the standby, but the context {name} does not answer as its leader. See: {}",
+            api.command("dr status")
+        )),
         None => {
             refuse(format!("{here} is the standby. Run this with the address and credentials of {leader}:\n  tandem {words} --url <URL>"))
         }
     }
 }
 
-/// Returns the words of a command line for a shell, without the options of the connection, which may hold a password.
+/// What the standby will not tell counts as a yes, so that the command gets its own answer.
+async fn standby_can_run(runs_at: RunsAt<'_>, given: &Target, api: &Api, status: &ProtectionStatus) -> bool {
+    let indices = match runs_at {
+        RunsAt::Either => return true,
+        RunsAt::Leader => return false,
+        RunsAt::LeaderOrNamedStandby => return status.witness.is_none() && given.is_explicit(),
+        RunsAt::OwnerOf(indices) | RunsAt::WriterOf(indices) => indices,
+    };
+    let Ok(group) = api.read::<GroupJson>(&format!("{API}/_group/{PAIR_GROUP}")).await else { return true };
+    if matches!(runs_at, RunsAt::WriterOf(_)) && group.definition.forward_writes {
+        return true;
+    }
+    let local = api.get(&format!("/{}/_settings/index.uuid?local=true", segment(indices))).await.unwrap_or_default();
+    let mut names = entries(&local).map(|(name, _)| name).peekable();
+    names.peek().is_some() && names.all(|name| group.indices.iter().all(|member| member != name))
+}
+
+/// Returns the saved context of the one cluster that has taken over from that of the current context, which does not answer.
+async fn successor_of_current() -> Option<Target> {
+    let all = Contexts::load().ok()?;
+    let current = all.current.as_ref()?;
+    let lost_uuid = all.get(current).ok()?.cluster_uuid()?;
+    let other_uuids: BTreeSet<&str> =
+        all.contexts.values().filter_map(|one| one.cluster_uuid()).filter(|uuid| *uuid != lost_uuid).collect();
+    let others: Vec<(&str, String)> = other_uuids.into_iter().filter_map(|uuid| Some((uuid, context::find_for_uuid(uuid)?))).collect();
+
+    let asked: Vec<_> = others.iter().map(|(_, name)| status_if_leading(name)).collect();
+    let mut successors = Vec::new();
+    for ((uuid, name), status) in others.iter().zip(join_all(asked).await) {
+        let Some(ProtectionStatus { leader, standby: Some(standby), .. }) = status else { continue };
+        if leader.uuid == *uuid && standby.uuid == lost_uuid {
+            successors.push((name, leader.name));
+        }
+    }
+    let [(name, leader)] = successors.as_slice() else { return None };
+    complain(&format!("the context {current} does not answer, so this goes to the leader {leader}, with the context {name}"));
+    Some(saved(name))
+}
+
+/// Returns the status at a context, if its cluster is the only one of a pair that takes writes.
+async fn status_if_leading(context: &str) -> Option<ProtectionStatus> {
+    let api = saved(context).api().ok()?.within(STATUS_TIMEOUT);
+    let status = ProtectionStatus::fetch(&api).await.ok()??;
+    let leads = status.answered_by == status.leader.name && status.leader.takes_writes == Some(true);
+    (leads && status.state != ProtectionState::SplitBrain).then_some(status)
+}
+
+fn saved(context: &str) -> Target {
+    Target { context: Some(context.to_owned()), ..Target::default() }
+}
+
+/// Returns the words of a command line for a shell, without the options of the connection and the body, which may hold a password.
 fn without_connection(mut words: impl Iterator<Item = String>) -> String {
     let mut kept = Vec::new();
     while let Some(word) = words.next() {
@@ -65,6 +180,12 @@ fn without_connection(mut words: impl Iterator<Item = String>) -> String {
             }
             None if CONNECTION_OPTIONS.contains(&word.as_str()) => drop(words.next()),
             None if has_value => {}
+            None if word == "--body" || word.starts_with("--body=") => {
+                if word == "--body" {
+                    words.next();
+                }
+                kept.push("--body <BODY>".to_owned());
+            }
             None => kept.push(quoted(&word).to_string()),
         }
     }
@@ -77,7 +198,13 @@ mod tests {
 
     #[test]
     fn the_line_to_type_has_no_address_and_no_password() {
-        for (options, kept) in [("--url a -u joe:secret", ""), ("--user=joe:secret", ""), ("-ujoe:secret", ""), ("-yu joe:secret", " -y")] {
+        for (options, kept) in [
+            ("--url a -u joe:secret", ""),
+            ("--user=joe:secret", ""),
+            ("-ujoe:secret", ""),
+            ("-yu joe:secret", " -y"),
+            ("--body secret", " --body <BODY>"),
+        ] {
             let line = format!("archive restore vault --indices a* {options}");
             assert_eq!(without_connection(line.split(' ').map(str::to_owned)), format!("archive restore vault --indices 'a*'{kept}"));
         }

@@ -1,6 +1,7 @@
 //! `tandem req`: sends one request, and prints the response on standard output.
 
 use super::client::Request;
+use super::leader::{self, RunsAt};
 use super::output::Output;
 use super::plan::{Consent, Plan};
 use super::target::Target;
@@ -19,6 +20,9 @@ const ANSWER_WAIT_MAX: Duration = Duration::from_secs(600);
 const PIPE_WAIT_WRITE: Duration = Duration::from_secs(5);
 /// The same wait for other methods.
 const PIPE_WAIT_READ: Duration = Duration::from_secs(1);
+/// What a standby copies from its leader, below `/_plugins/_security/api`.
+const SECURITY_METADATA: [&str; 9] =
+    ["internalusers", "user", "roles", "rolesmapping", "actiongroup", "actiongroups", "tenants", "apitokens", "securityconfig"];
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
@@ -69,12 +73,26 @@ impl Arguments {
         let path = self.path.split('?').next().unwrap_or_default();
         path.ends_with("_bulk") || path.ends_with("_msearch")
     }
+
+    /// Whether it changes users, roles or tokens, for which there is no other command. Any other request goes where it is sent: a raw
+    /// deletion must not find its way to the leader.
+    fn needs_leader(&self) -> bool {
+        let path = self.path.split('?').next().unwrap_or_default();
+        let is_read = ["GET", "HEAD"].iter().any(|method| self.method.eq_ignore_ascii_case(method));
+        match Vec::from_iter(path.trim_matches('/').split('/')).as_slice() {
+            // Each cluster has its own.
+            [.., "internalusers" | "user", "admin"] => false,
+            ["_plugins" | "_opendistro", "_security", "api", kind, ..] => !is_read && SECURITY_METADATA.contains(kind),
+            _ => false,
+        }
+    }
 }
 
 /// Sends the request.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    let target = if arguments.needs_leader() { leader::target_unless_named(&arguments.target).await? } else { arguments.target.clone() };
     if let Some(cost) = &arguments.confirm {
-        let step = format!("Send {} {} to {}.", arguments.method.to_ascii_uppercase(), arguments.path, arguments.target.api()?.url());
+        let step = format!("Send {} {} to {}.", arguments.method.to_ascii_uppercase(), arguments.path, target.api()?.url());
         let plan = Plan { steps: vec![step], warnings: vec![cost.clone()], ..Plan::default() };
         Consent { dry_run: false, yes: arguments.yes }.is_given(&plan, output)?;
     }
@@ -87,7 +105,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         accepts_json: output == Output::Json,
         ..Request::default()
     };
-    let response = arguments.target.send(request, ANSWER_WAIT_MAX).await?;
+    let response = target.send(request, ANSWER_WAIT_MAX).await?;
     let succeeded = arguments.expect.map_or(response.status < 400, |expected| response.status == expected);
     if arguments.with_status {
         say(format!("{}\n", response.status).as_bytes());
@@ -103,6 +121,12 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     }
     if !succeeded {
         complain(&format!("{} {} answered {}", arguments.method.to_ascii_uppercase(), arguments.path, response.status));
+        if arguments.needs_leader()
+            && response.status != 401
+            && let Err(refusal) = Box::pin(leader::target(&target, RunsAt::Leader)).await
+        {
+            complain(&refusal.to_string());
+        }
     }
     Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -7,6 +7,7 @@ mod queue_pages;
 
 use crate::api::{Api, segment};
 use crate::interruption::Interruption;
+use crate::leader::{self, RunsAt};
 use crate::output::{Output, Page, failure_if, to_json, trouble_if};
 use crate::plan::Consent;
 use crate::progress::{self, POLL_INTERVAL, Progress, Unit};
@@ -86,8 +87,17 @@ struct ControlOptions {
     cancel: bool,
 }
 
+impl Arguments {
+    fn runs_at(&self) -> RunsAt<'_> {
+        match &self.index {
+            Some(index) if !self.control.status && !self.control.wait => RunsAt::OwnerOf(index),
+            _ => RunsAt::Either,
+        }
+    }
+}
+
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let api = arguments.target.api()?;
+    let api = leader::api(&arguments.target, arguments.runs_at()).await?;
     let Some(index) = &arguments.index else {
         let list: AlterList = call_new(&api, "GET", "/_alter", None).await?;
         output.print(&list, &pages::list(&list.alters));

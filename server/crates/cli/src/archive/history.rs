@@ -76,6 +76,10 @@ impl Deletions {
             let view = self.ignore_after.as_deref().map(|time| format!(" --ignore-after {}", quoted(time))).unwrap_or_default();
             let words = format!("archive restore {}{view} --at TIME --indices NAME --prefix restored-", self.source.words());
             page.gap();
+            if self.ignore_after.is_none() && found.events.iter().any(|one| one.r#type == "documents" && one.target.is_some()) {
+                let words = format!("archive restore {} --at TIME --indices NAME --deleted-documents", self.source.words());
+                page.line(&format!("To undo a delete by query in the live index: {}", api.command(&words)));
+            }
             page.line(&format!("To bring an index back beside the present one: {}", api.command(&words)));
         }
         for one in found.events.iter().filter(|one| one.may_lack_writes == Some(true)) {
@@ -110,6 +114,15 @@ pub(super) async fn timelines(api: &Api, arguments: &Timelines, output: Output) 
     let all = &found.timelines;
     let mut page = table(&found);
     page.gap();
+    if let Some(chosen) = all.iter().find(|timeline| found.chosen.as_ref() == Some(&timeline.id))
+        && chosen.restorable_from_millis.is_some()
+    {
+        page.line(&format!(
+            "The archive can be restored from {} to {}.",
+            time(chosen.restorable_from_millis),
+            time(chosen.restorable_to_millis)
+        ));
+    }
     page.line(&match found.chosen.as_deref() {
         Some(chosen) => format!("A restore to the latest time follows {chosen}."),
         None if all.is_empty() => "The repository holds no archive that can be read.".to_owned(),

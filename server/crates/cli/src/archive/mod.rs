@@ -2,6 +2,7 @@
 
 mod check;
 mod cleanup;
+mod documents;
 mod history;
 mod key;
 mod restore;
@@ -14,6 +15,7 @@ pub(crate) use start::{Request as StartRequest, Starting};
 pub(crate) use status::reasons;
 
 use crate::api::{Api, segment};
+use crate::leader::{self, RunsAt};
 use crate::output::{Output, to_json, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::target::Target;
@@ -72,15 +74,19 @@ enum Verb {
     },
 }
 
+impl Arguments {
+    fn runs_at(&self) -> RunsAt<'static> {
+        match &self.verb {
+            Verb::Status | Verb::Timelines(_) | Verb::Deletions(_) | Verb::TurnOn { .. } => RunsAt::Either,
+            Verb::Start(_) | Verb::Flush | Verb::Stop(_) | Verb::Check(_) | Verb::Expire(_) | Verb::RemoveTimeline(_) => RunsAt::Leader,
+            Verb::Restore(restore) => restore.runs_at(&self.target),
+        }
+    }
+}
+
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let api = match &arguments.verb {
-        // A standby can plan a restore, so a dry run may name it.
-        Verb::Restore(restore) if !(restore.consent.dry_run && arguments.target.is_explicit()) => {
-            Box::pin(crate::leader::api(&arguments.target, !restore.definitions.is_empty())).await?
-        }
-        _ => arguments.target.api()?,
-    };
+    let api = leader::api(&arguments.target, arguments.runs_at()).await?;
     let outcome = match &arguments.verb {
         Verb::Start(start) => Box::pin(start.run(&api, output)).await,
         Verb::Flush => Box::pin(flush(&api, output)).await,

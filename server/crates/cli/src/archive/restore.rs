@@ -2,12 +2,14 @@
 
 use super::key::{DEFAULT_FILE, KeyFile};
 use super::source::Source;
-use super::{API, WORK_WAIT_MAX, history, path_of, restoring};
+use super::{API, WORK_WAIT_MAX, documents, history, path_of, restoring};
 use crate::api::Api;
+use crate::leader::RunsAt;
 use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::snapshot::rename_rule;
+use crate::target::Target;
 use crate::words::{counted, grouped, listed, millis, parse_name, parse_setting};
 use serde::Serialize;
 use serde_json::Value;
@@ -25,7 +27,8 @@ use tandem_common::{Error, Result};
 /// The type of the error by which the cluster asks for a timeline.
 const SEVERAL_TIMELINES: &str = "archive_timeline_exception";
 /// The phrases in which the cluster names fields of the request, with the options for them. A field alone might be the name of an index.
-const OPTION_PHRASES: [(&str, &str); 11] = [
+const OPTION_PHRASES: [(&str, &str); 12] = [
+    ("use [_restore_documents]", "add --deleted-documents"),
     ("give [at] as", "give --at as"),
     ("time as [at]", "time as --at"),
     ("its [key]", "its key with --key-file"),
@@ -38,6 +41,9 @@ const OPTION_PHRASES: [(&str, &str); 11] = [
     ("[indices] or [definitions]", "--indices or --definitions"),
     ("with [ignore_index_settings]", "with --ignore-setting"),
 ];
+/// The options that are about new indices, or about another past than this cluster's.
+const NOT_FOR_DOCUMENTS: [&str; 10] =
+    ["timeline", "ignore_after", "definitions", "prefix", "rename", "settings", "ignored_settings", "no_aliases", "partial", "no_wait"];
 
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("part").args(["indices", "definitions"]).multiple(true))]
@@ -45,11 +51,14 @@ pub(super) struct Restore {
     #[command(flatten)]
     source: Source,
     /// A time such as "2026-05-04 16:04:59+02", "10 minutes ago" or epoch seconds, or latest; the default zone is UTC
-    #[arg(long, value_name = "TIME", required_unless_present = "before_deletion")]
+    #[arg(long, value_name = "TIME", required_unless_present_any = ["before_deletion", "deleted_documents"])]
     at: Option<String>,
     /// Restore to just before the latest deletion of these indices, of their documents, or of this cluster metadata
     #[arg(long, conflicts_with = "at", requires = "part")]
     before_deletion: bool,
+    /// Undo the latest delete by query, or the first after --at, in the live indices; ids that were written or deleted since are skipped
+    #[arg(long, requires = "indices", conflicts_with_all = NOT_FOR_DOCUMENTS)]
+    deleted_documents: bool,
     /// The timeline; asked for where several are alive
     #[arg(long, value_name = "ID", value_parser = parse_name)]
     timeline: Option<String>,
@@ -67,7 +76,7 @@ pub(super) struct Restore {
     indices: Vec<String>,
     /// Only this cluster metadata, such as ingest_pipeline/stamp or 'user/*', with commas between them
     #[arg(long, value_name = "TYPE/NAME", value_delimiter = ',', value_parser = parse_name)]
-    pub(super) definitions: Vec<String>,
+    definitions: Vec<String>,
     /// A prefix for each name, to restore beside what exists
     #[arg(long, value_name = "TEXT", conflicts_with = "rename", requires = "part")]
     prefix: Option<String>,
@@ -93,7 +102,7 @@ pub(super) struct Restore {
     #[arg(long)]
     no_wait: bool,
     #[command(flatten)]
-    pub(super) consent: Consent,
+    consent: Consent,
 }
 
 /// The body of `_restore`. What is not given is left to the cluster.
@@ -123,9 +132,23 @@ struct Rejoined<'a> {
 }
 
 impl Restore {
+    pub(super) fn runs_at(&self, target: &Target) -> RunsAt<'static> {
+        if self.deleted_documents {
+            return RunsAt::Leader;
+        }
+        let runs_at = if self.definitions.is_empty() { RunsAt::LeaderOrNamedStandby } else { RunsAt::Leader };
+        runs_at.for_restore(target, self.consent.dry_run)
+    }
+
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let mut body = self.body()?;
         let repository = Box::pin(self.source.register(api)).await?;
+        if self.deleted_documents {
+            let fields = ["at", "indices", "key"].into_iter().filter_map(|name| Some((name, body.get(name)?.clone()))).collect();
+            let outcome = Box::pin(documents::restore(api, &repository.name, fields, &self.consent, output)).await;
+            Box::pin(repository.release(api)).await;
+            return outcome.map_err(reworded);
+        }
         if !self.consent.dry_run
             && let Some(running) = Box::pin(restoring::find_running(api, &repository.name, &body, self.timeline.as_deref())).await
         {
@@ -217,8 +240,10 @@ impl Restore {
 
 fn plan(planned: &RestorePlanJson) -> Plan {
     let mut plan = Plan { fields: to_json(planned), ..Plan::default() };
-    let [from, to, at] = [planned.from_millis, planned.to_millis, planned.at_millis].map(iso_time);
-    plan.subject.line(&format!("The timeline {} reaches from {from} to {to}.", planned.timeline));
+    let from = iso_time(planned.restorable_from_millis.unwrap_or(planned.from_millis));
+    let to = iso_time(planned.restorable_to_millis.unwrap_or(planned.to_millis));
+    let at = iso_time(planned.at_millis);
+    plan.subject.line(&format!("The archive can be restored from {from} to {to}."));
     let index = |index: &PlannedIndexJson| {
         let [shards, operations] = [index.shards.into(), index.operations].map(grouped);
         (
@@ -252,7 +277,7 @@ fn plan(planned: &RestorePlanJson) -> Plan {
 }
 
 /// Rewords the cluster's advice for the command line. Nothing may decide by the result.
-fn with_options(text: &str) -> String {
+pub(super) fn with_options(text: &str) -> String {
     OPTION_PHRASES.iter().fold(text.to_owned(), |text, (field, option)| text.replace(*field, option))
 }
 

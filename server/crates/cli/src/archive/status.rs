@@ -1,12 +1,12 @@
 //! `tandem archive status`.
 
-use super::{API, restoring, time};
+use super::{API, path_of, restoring, time};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::words::{counted, millis, quoted};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_api::archive::{ArchiveGapJson, ArchiveState, ArchiveStatusJson, ProgressJson, RestoreState, RestoresJson};
+use tandem_api::archive::{ArchiveGapJson, ArchiveState, ArchiveStatusJson, ProgressJson, RestoreState, RestoresJson, TimelinesJson};
 use tandem_api::client::if_permitted;
 use tandem_api::problem::ProblemKind;
 use tandem_api::problem::Severity;
@@ -43,7 +43,8 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
         ArchiveState::Stopped => {}
         ArchiveState::Standby => page.line("The leader writes it. This cluster goes on when it takes over."),
         ArchiveState::Starting | ArchiveState::Running | ArchiveState::Incomplete | ArchiveState::Failing => {
-            add_progress(api, &status, &mut page)
+            let joined = Box::pin(restorable_across_failovers(api, &status)).await;
+            add_progress(api, &status, joined, &mut page)
         }
     }
     add_problems(api, &status, &mut page);
@@ -148,13 +149,34 @@ pub(super) fn add_earlier_timelines(api: &Api, status: &ArchiveStatusJson, page:
     if let ArchiveStatusJson { earlier_timeline: Some(_), repository: Some(repository), .. } = status {
         let plain = if status.encrypted == Some(true) { ", and whether any is still plain" } else { "" };
         let command = api.command(&format!("archive timelines {}", quoted(repository)));
-        page.line(&format!("That is the present timeline. For the times of earlier ones{plain}: {command}"));
+        page.line(&format!("For the times of earlier timelines{plain}: {command}"));
     }
 }
 
-fn add_progress(api: &Api, status: &ArchiveStatusJson, page: &mut Page) {
-    page.line(&reach(status));
-    add_earlier_timelines(api, status, page);
+/// The present timeline, with the earlier ones that failovers join to it without a gap.
+#[derive(Clone, Copy)]
+struct JoinedRange {
+    from_millis: i64,
+    /// Whether the repository has still earlier times.
+    has_earlier: bool,
+}
+
+/// Only the repository knows the range, and the status itself never asks that.
+async fn restorable_across_failovers(api: &Api, status: &ArchiveStatusJson) -> Option<JoinedRange> {
+    status.earlier_timeline.as_ref()?;
+    let found: TimelinesJson = api.within(RESTORES_WAIT).read(&path_of(status.repository.as_deref()?)).await.ok()?;
+    let own = found.timelines.iter().find(|timeline| status.timeline.as_ref() == Some(&timeline.id))?;
+    let from_millis = own.restorable_from_millis.filter(|millis| Some(*millis) < own.from_millis)?;
+    let has_earlier = found.timelines.iter().filter_map(|timeline| timeline.from_millis).any(|millis| millis < from_millis);
+    Some(JoinedRange { from_millis, has_earlier })
+}
+
+fn add_progress(api: &Api, status: &ArchiveStatusJson, joined: Option<JoinedRange>, page: &mut Page) {
+    let restorable_from_millis = joined.map(|range| range.from_millis).or(status.restorable_from_millis);
+    page.line(&reach(&ArchiveStatusJson { restorable_from_millis, ..status.clone() }));
+    if joined.is_none_or(|range| range.has_earlier) {
+        add_earlier_timelines(api, status, page);
+    }
     let bases = &status.bases;
     page.line(&format!(
         "A restore copies {} and replays {}.",

@@ -43,6 +43,11 @@ pub(super) struct ClusterIdentity {
 }
 
 impl SavedContext {
+    /// The UUID of the cluster that answered when it was saved.
+    pub(crate) fn cluster_uuid(&self) -> Option<&str> {
+        Some(&self.cluster.as_ref()?.cluster_uuid)
+    }
+
     pub(crate) fn access(&self) -> Access {
         Access {
             trusted: self.cacert.clone().map(String::into_bytes),

@@ -17,6 +17,7 @@ use super::plan::Consent;
 use super::progress::{Progress, Unit};
 use super::target::Target;
 use super::words::{counted, parse_name, quoted, seconds};
+use crate::leader::{self, RunsAt};
 use destination::Indices;
 use journal::Journal;
 use preview::asked;
@@ -68,7 +69,10 @@ pub struct Arguments {
 }
 
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let (api, began, index) = (arguments.target.api()?, clock::now(), segment(&arguments.index));
+    let runs_at = if arguments.dry_run { RunsAt::Either } else { RunsAt::WriterOf(&arguments.index) };
+    let api = leader::api(&arguments.target, runs_at).await?;
+    let began = clock::now();
+    let index = segment(&arguments.index);
     if arguments.index.contains(['*', ',']) {
         return Err(Error::illegal_argument("files are loaded into one index, not into a pattern or a list"));
     }

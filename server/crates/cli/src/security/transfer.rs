@@ -2,6 +2,7 @@
 
 use crate::answer::{items, text};
 use crate::complain;
+use crate::leader::{self, RunsAt};
 use crate::output::{Output, Page};
 use crate::target::{Target, succeeded};
 use serde_json::{Value, json};
@@ -73,7 +74,14 @@ impl Import {
             return Err(Error::illegal_argument(format!("[{}] has no security file, such as roles.yml", self.place.folder().display())));
         }
         let contents = Value::Object(contents);
-        let plan = succeeded(self.target.json("POST", &format!("{IMPORT}?dry_run=true"), Some(&contents)).await?)?;
+        let target = leader::target_unless_named(&self.target).await?;
+        let plan = succeeded(target.json("POST", &format!("{IMPORT}?dry_run=true"), Some(&contents)).await?);
+        // A deployment job may import the same files into both clusters, which leaves a standby nothing to change.
+        let is_harmless = plan.as_ref().is_ok_and(|plan| self.dry_run || items(&plan["changes"]).is_empty());
+        if !is_harmless && self.target.is_explicit() {
+            Box::pin(leader::target(&target, RunsAt::Leader)).await?;
+        }
+        let plan = plan?;
         items(&plan["notes"]).iter().for_each(|note| complain(text(note)));
         let mut changes = Page::default();
         for change in items(&plan["changes"]) {
@@ -91,7 +99,7 @@ impl Import {
             if !self.yes && !is_confirmed()? {
                 return Err(Error::illegal_argument("nothing was changed"));
             }
-            let done = succeeded(self.target.json("POST", IMPORT, Some(&contents)).await?)?;
+            let done = succeeded(target.json("POST", IMPORT, Some(&contents)).await?)?;
             output.print_line(&done, &format!("changes applied: {}", items(&done["changes"]).len()));
         }
         Ok(ExitCode::SUCCESS)

@@ -8,8 +8,12 @@ use crate::progress::{POLL_INTERVAL, Progress, Unit};
 use crate::words::{counted, millis, parse_name, quoted};
 use serde_json::{Value, json};
 use std::process::ExitCode;
+use std::time::Duration;
+use tandem_api::archive::ArchiveStatusJson;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, units};
+
+const ARCHIVE_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Create {
@@ -44,6 +48,7 @@ impl Create {
         if let Some(indices) = &self.indices {
             body["indices"] = indices.as_str().into();
         }
+        warn_if_archive_is_encrypted(api, &self.repository).await;
         api.call("PUT", &path, Some(&body)).await?;
         if self.no_wait {
             let status = api.command(&format!("snapshot status {} {}", quoted(&self.repository), quoted(&name)));
@@ -69,6 +74,16 @@ impl Create {
         }
         output.print(&snapshot, &page);
         Ok(failure_if(state != "SUCCESS"))
+    }
+}
+
+/// Whoever has encrypted the archive may believe that of snapshots too. A status that cannot be read stops no snapshot.
+async fn warn_if_archive_is_encrypted(api: &Api, repository: &str) {
+    let status = api.within(ARCHIVE_STATUS_TIMEOUT).read::<ArchiveStatusJson>(crate::archive::API).await;
+    if status.is_ok_and(|status| status.encrypted == Some(true)) {
+        crate::complain(&format!(
+            "snapshots are not encrypted, unlike the archive: whoever can read {repository} can read these documents"
+        ));
     }
 }
 

@@ -6,6 +6,7 @@ mod restore;
 
 use super::answer::{entries, items, number, text, texts};
 use super::api::{Api, segment};
+use super::leader::{self, RunsAt};
 use super::output::{Output, Page, Tone};
 use super::plan::{Consent, Plan};
 use super::progress::{self, Unit};
@@ -33,7 +34,7 @@ enum Verb {
     /// Lists, adds, verifies and removes repositories
     #[command(visible_alias = "repository")]
     Repositories(repository::Repositories),
-    /// Takes a snapshot, and waits for it
+    /// Takes a snapshot, and waits for it; it is not encrypted, even if the archive is
     Create(create::Create),
     /// Lists snapshots
     List {
@@ -65,9 +66,20 @@ enum Verb {
     },
 }
 
+impl Arguments {
+    fn runs_at(&self) -> RunsAt<'static> {
+        match &self.verb {
+            Verb::List { .. } | Verb::Status { .. } => RunsAt::Either,
+            Verb::Create(_) | Verb::Delete { .. } => RunsAt::Leader,
+            Verb::Repositories(repositories) => repositories.runs_at(),
+            Verb::Restore(restore) => restore.runs_at(&self.target),
+        }
+    }
+}
+
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let api = arguments.target.api()?;
+    let api = leader::api(&arguments.target, arguments.runs_at()).await?;
     match &arguments.verb {
         Verb::Repositories(repositories) => repositories.run(&api, output).await?,
         Verb::Create(create) => return create.run(&api, output).await,

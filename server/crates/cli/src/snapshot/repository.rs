@@ -2,6 +2,7 @@
 
 use crate::answer::{entries, text};
 use crate::api::{Api, segment};
+use crate::leader::RunsAt;
 use crate::output::{Output, Page, Tone};
 use crate::progress;
 use crate::words::{listed, parse_name, parse_setting};
@@ -44,6 +45,13 @@ enum Verb {
 }
 
 impl Repositories {
+    pub(super) fn runs_at(&self) -> RunsAt<'static> {
+        match self.verb {
+            None | Some(Verb::List | Verb::Verify { .. }) => RunsAt::Either,
+            Some(Verb::Add { .. } | Verb::Remove { .. }) => RunsAt::Leader,
+        }
+    }
+
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<()> {
         let path = |name: &str| format!("/_snapshot/{}", segment(name));
         match &self.verb {

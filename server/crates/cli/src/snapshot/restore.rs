@@ -3,9 +3,11 @@
 use super::{WORK_WAIT_MAX, path_of, rename_rule};
 use crate::answer::{entries, items, number, text, texts};
 use crate::api::Api;
+use crate::leader::RunsAt;
 use crate::output::{Output, Page, Tone, failure_if};
 use crate::plan::{Consent, Plan};
 use crate::progress::{POLL_INTERVAL, Progress, Unit};
+use crate::target::Target;
 use crate::words::{counted, listed, parse_name, parse_setting};
 use serde_json::{Value, json};
 use std::process::ExitCode;
@@ -51,6 +53,11 @@ pub(super) struct Restore {
 }
 
 impl Restore {
+    pub(super) fn runs_at(&self, target: &Target) -> RunsAt<'static> {
+        let runs_at = if self.global_state { RunsAt::Leader } else { RunsAt::LeaderOrNamedStandby };
+        runs_at.for_restore(target, self.consent.dry_run)
+    }
+
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let path = path_of(&self.repository, &self.snapshot);
         let snapshot = api.get(&path).await?["snapshots"][0].clone();
