@@ -76,6 +76,21 @@ fn the_restore_role_brings_an_index_back_and_cannot_read_it() {
     for is_dry_run in [true, false] {
         await_line(&node, RESTORE, &json!({"dry_run": is_dry_run, "outcome": "success", "trace_resolved_indices": ["pay"]}));
     }
+
+    put(
+        &node,
+        "roles/writer",
+        &json!({"index_permissions": [{"index_patterns": ["pay"], "allowed_actions": ["indices:data/write/index"]}]}),
+    );
+    user(&node, "wendy", &["writer"]);
+    user(&node, "bodo", &["writer", "tandem_restore"]);
+    node.must(200, "POST", "/pay/_refresh", None);
+    at(&node, "archive flush").ends_with(0);
+    node.must(200, "POST", "/pay/_delete_by_query", Some(&json!({"query": {"match_all": {}}})));
+    let undo = "archive restore vault --deleted-documents --indices pay --yes";
+    run_as(&node, "rita", undo).ends_with(1).says(&["indices:data/write/index"]);
+    run_as(&node, "wendy", undo).ends_with(1).says(&[RESTORE]);
+    run_as(&node, "bodo", undo).ends_with(0).says(&["Restored 1 document"]);
 }
 
 #[test]

@@ -53,7 +53,7 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
     node.must(200, "DELETE", "/a", None);
     eventually(LIMIT, "the deletion is listed", || at(&node, "archive deletions vault").printed.contains("  index  "));
     let undo = "archive restore vault --before-deletion --indices a";
-    at(&node, undo).ends_with(4).says(&["reaches from", "1 index and 0 definitions", "in about"]);
+    at(&node, undo).ends_with(4).says(&["can be restored from", "1 index and 0 definitions", "in about"]);
     node.must(404, "GET", "/a", None);
     at(&node, &format!("{undo} --yes")).ends_with(0).says(&["Restored to"]);
     node.must(201, "PUT", "/a/_doc/2", Some(&json!({"n": 2})));

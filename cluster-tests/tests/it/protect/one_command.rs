@@ -25,6 +25,24 @@ fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
     tandem("dr drill start --prefix drill- --context west").ends_with(0).says(&["of the pair", "tandem dr drill end --context west"]);
     west.must(200, "GET", "/drill-orders/_doc/1", None);
     tandem("dr drill end --context west").ends_with(0);
+    for words in ["drill list --context west", "drill start --context east", "drill end --context west", "rejoin --yes --context east"] {
+        let shown = tandem(&format!("dr {words} 2>&1")).printed;
+        assert!(!shown.to_lowercase().contains("group"), "{words}: {shown}");
+    }
+
+    // The default data folder is of another cluster.
+    let folder = format!("mkdir -p data/tls; cp {} data/tls/ca.pem; export TANDEM_CONFIG=node.yml", east.ca_file().display());
+    let status = operator.shell(&format!("{folder}; echo 'path.data: data' > node.yml; tandem dr status --url {}", west.url()));
+    status.says(&["west (this cluster)"]);
+
+    let user = "req PUT /_plugins/_security/api/internalusers/joe --body '{\"password\": \"a-long-Pass-4-him!\"}'";
+    tandem(&format!("{user} --context west")).ends_with(1).says(&["joe --body <BODY> --context east"]);
+    tandem("context use west").ends_with(0);
+    tandem(user).ends_with(0).says(&["goes to the leader east"]);
+    std::fs::write(east.ca_file().with_file_name("roles.yml"), "_meta: {type: roles, config_version: 2}\nclerk: {}\n").unwrap();
+    let import = format!("security import --file {}", east.ca_file().with_file_name("roles.yml").display());
+    tandem(&format!("{import} --context west")).ends_with(1).says(&["only the leader can run this"]);
+    tandem(&import).ends_with(0).says(&["goes to the leader east", "changes applied: 1"]);
 
     east.must(200, "DELETE", "/orders", None);
     eventually(LIMIT, "the standby lists the index", || tandem("dr undelete --context west").printed.contains(" orders "));
@@ -43,6 +61,54 @@ fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
     operator.shell("tandem context use west").ends_with(0);
     // There is no such repository, and the advice for that names the cluster that was asked.
     operator.shell(restore).ends_with(1).says(&["goes to the leader east", "LOCATION --context east"]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
+    let operator = Operator::protecting(&clusters, "--without-standby continue");
+    let tandem = |words: &str| operator.shell(&format!("tandem {words}"));
+    tandem("context use west").ends_with(0);
+    for words in [
+        "snapshot repositories add vault vault",
+        "snapshot create vault monday",
+        "archive start vault",
+        "archive flush",
+        "alter orders --shards 2 --dry-run",
+        "archive stop --yes",
+    ] {
+        let named = tandem(&format!("{words} --context west")).ends_with(1);
+        named.says(&["only the leader can run this", &format!("tandem {words} --context east")]);
+        assert_eq!(named.printed, "");
+        tandem(words).ends_with(0).says(&["goes to the leader east"]);
+    }
+    tandem("snapshot restore vault monday --prefix old- --yes").ends_with(0).says(&["goes to the leader east"]);
+
+    operator.shell("echo '{\"n\": 1}' > rows.json").ends_with(0);
+    assert!(!tandem("load orders rows.json 2>&1").ends_with(0).printed.contains("goes to the leader"));
+    tandem("replication group edit standby --forward-writes=false --forward-requests=false --yes").ends_with(0);
+    tandem("load orders rows.json").ends_with(0).says(&["goes to the leader east"]);
+
+    clusters.east.kill();
+    let says_none_leads = || tandem("snapshot create vault tuesday 2>&1").printed.contains("knows of no cluster that takes writes");
+    eventually(LIMIT, "the command finds no leader", says_none_leads);
+    tandem("dr failover --yes").ends_with(0);
+    tandem("context use east").ends_with(0);
+    tandem("snapshot create vault tuesday").ends_with(0).says(&["east does not answer, so this goes to the leader west"]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_leader_without_its_standby_leads_alone_and_keeps_its_witness() {
+    let mut clusters = Clusters::start(|_| ());
+    let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
+    clusters.west.kill();
+    let lead_alone = || operator.shell("tandem dr lead-alone --yes --accept-two-leaders --context east");
+    eventually(LIMIT, "it leads alone", || lead_alone().printed.contains("east leads alone, without a standby."));
+    write(&clusters.east, 201, "/orders/_doc/2");
+    operator.shell("tandem dr status --context east").says(&["witness is reachable"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::to_a_time::{ARCHIVE, KEY, RESTORE, archived, as_copy, files_below, index_with_base, node_with_repository, refused, restored};
 use super::{LIMIT, Store, create_index, write};
+use crate::cli::at;
 use crate::groups::{definition, syncing};
 use crate::lead::regions::GROUP;
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use std::path::PathBuf;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
 
 /// Starts a leader and its standby. `shop-1` has a base and later operations, and `shop-2` has only operations.
-fn pair(store: &Store, archive_settings: &Value) -> [TestNode; 2] {
+pub(super) fn pair(store: &Store, archive_settings: &Value) -> [TestNode; 2] {
     let east = node_with_repository(store, "east");
     let west = store.node("west");
     for (node, other) in [(&east, "west"), (&west, "east")] {
@@ -33,7 +34,7 @@ fn timeline(node: &TestNode) -> Value {
     node.must(200, "GET", ARCHIVE, None)["timeline"].take()
 }
 
-fn await_standby(leader: &TestNode, standby: &TestNode) {
+pub(super) fn await_standby(leader: &TestNode, standby: &TestNode) {
     archived(leader);
     syncing(standby, 2);
     eventually(LIMIT, "the standby knows the leader's timeline", || timeline(standby) == timeline(leader));
@@ -74,6 +75,21 @@ fn switchovers_upload_no_base_and_every_time_across_them_restores() {
     restored(&empty, "done", &json!({"at": "latest", "key": KEY}));
     for index in ["shop-1", "shop-2"] {
         assert_same(&empty.documents(index), &nodes[0].documents(index));
+    }
+}
+
+#[test]
+#[ignore = "ci"]
+fn the_commands_show_one_range_across_a_switchover() {
+    let store = Store::folder();
+    let [east, west] = pair(&store, &json!({}));
+    let first = east.must(200, "GET", &format!("{ARCHIVE}/_repository/r"), None)["timelines"][0]["from_millis"].as_i64().unwrap();
+    west.must(200, "POST", &format!("{GROUP}/_switchover?wait_for_completion=true"), None);
+    await_standby(&west, &east);
+    for words in ["archive status", "archive restore r --at latest --indices shop-2 --prefix old- --dry-run"] {
+        let shown = at(&west, words).printed;
+        assert!(shown.contains(&format!("can be restored from {}", tandem_common::units::iso_time(first))), "{shown}");
+        assert!(!shown.contains(timeline(&west).as_str().unwrap()) && !shown.contains("earlier"), "{shown}");
     }
 }
 

@@ -7,6 +7,7 @@ mod archive_upkeep;
 mod bucket;
 mod by_query;
 mod cloud;
+mod deleted_documents;
 mod evidence;
 mod faults;
 mod followers;
