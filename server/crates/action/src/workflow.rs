@@ -1,10 +1,15 @@
 //! The driver of durable workflows, such as a switchover or a migration.
 //!
 //! A workflow keeps a record of each run in the cluster state, so a run outlives its client, a restart and an election. A request plans
-//! the run and stores the record. The cluster manager then attempts the current step until it is done, fails for good or passes its
-//! timeout; in the last two cases the run retreats. A request cancels a run by committing its retreat.
+//! the run and stores the record. The cluster manager then attempts the current step until it is done or aborted, and an aborted run
+//! retreats. A step aborts by returning an [`AbortCause`]. For an error, [`Workflow::on_error`] decides, and the driver aborts a step that
+//! passes its timeout. A request cancels a run by committing its retreat.
 //!
 //! Every step must bear being repeated, and being dropped at any await.
+
+mod abort_cause;
+
+pub use abort_cause::AbortCause;
 
 use crate::Services;
 use futures::future::BoxFuture;
@@ -13,7 +18,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::units::format_time;
 use tandem_common::{Action, Backoff, Context, Error, Reconciler, Result, Subject, log, retry};
 use tandem_state::ClusterState;
 
@@ -59,8 +63,8 @@ pub trait Workflow: Clone + Send + Sync + 'static {
     /// Attempts the current step, which has lasted for `waited`. What it changes in `record` is committed, whatever the outcome.
     fn attempt<'a>(&'a self, id: &'a str, record: &'a mut Self::Record, waited: Duration) -> BoxFuture<'a, Result<Attempt<Self::Output>>>;
 
-    /// Whether this error of an attempt makes the run retreat at once.
-    fn gives_up(record: &Self::Record, error: &Error) -> bool;
+    /// Decides what follows an error of an attempt, by its variant, kind or class.
+    fn on_error(record: &Self::Record, error: &Error) -> OnError;
 
     /// Commits the progress of a run. It must fail if the run has left the step of `record`.
     fn commit<'a>(&'a self, id: &'a str, record: Self::Record, progress: Progress<Self::Output>) -> BoxFuture<'a, Result<()>>;
@@ -104,6 +108,17 @@ pub enum Attempt<Output> {
     Impossible(String),
     /// The run stays in this step until a request moves it.
     Settled,
+    /// The step cannot succeed, so the run retreats.
+    Abort(AbortCause),
+}
+
+/// What follows an error of an attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnError {
+    /// The step is attempted again, until its timeout.
+    Retry,
+    /// The run retreats at once.
+    Abort,
 }
 
 /// What is committed after an attempt.
@@ -113,8 +128,8 @@ pub enum Progress<Output> {
     Advance(Output),
     /// With what the step waits for, which may be empty.
     Wait(String),
-    /// The step is given up for this reason.
-    Retreat(Error),
+    /// The step is aborted.
+    Retreat(AbortCause),
 }
 
 /// Drives the runs of a workflow whenever this node is the cluster manager.
@@ -175,7 +190,7 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
         let attempt = workflow.attempt(id, &mut record, waited());
         let attempted = cluster.while_holds(attempt, |now| !W::INTERRUPTS || is_current(now), moved).await;
         let pause = if matches!(attempted, Ok(Attempt::Settled)) && detail.is_empty() { SETTLED_INTERVAL } else { backoff.step() };
-        let progress = decide(attempted, timeout, waited(), |error| W::gives_up(&seen, error));
+        let progress = decide(attempted, timeout, waited(), |error| W::on_error(&seen, error));
         let is_due = match &progress {
             Progress::Wait(now) => record != *seen || (*now != detail && committed.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL)),
             Progress::Advance(_) | Progress::Retreat(_) => true,
@@ -197,23 +212,21 @@ fn decide<Output>(
     attempted: Result<Attempt<Output>>,
     timeout: Option<Timeout>,
     waited: Duration,
-    gives_up: impl FnOnce(&Error) -> bool,
+    on_error: impl FnOnce(&Error) -> OnError,
 ) -> Progress<Output> {
     let detail = match attempted {
         Ok(Attempt::Done(output)) => return Progress::Advance(output),
         Ok(Attempt::Impossible(detail)) => return Progress::Wait(detail),
         Ok(Attempt::Settled) => return Progress::Wait(String::new()),
+        Ok(Attempt::Abort(cause)) => return Progress::Retreat(cause),
         Ok(Attempt::Waiting(detail)) => detail,
-        Err(error) => match gives_up(&error) {
-            true => return Progress::Retreat(error),
-            false => error.to_string(),
+        Err(error) => match on_error(&error) {
+            OnError::Abort => return Progress::Retreat(AbortCause::Failed(error)),
+            OnError::Retry => error.to_string(),
         },
     };
     match timeout.filter(|timeout| waited >= timeout.limit.saturating_add(timeout.margin)) {
-        Some(Timeout { name, limit, .. }) => {
-            let colon = if detail.is_empty() { "" } else { ": " };
-            Progress::Retreat(Error::Timeout { reason: format!("[{name}] of [{}] has passed{colon}{detail}", format_time(limit)) })
-        }
+        Some(Timeout { name, limit, .. }) => Progress::Retreat(AbortCause::TimedOut { parameter: name, limit, detail }),
         None => Progress::Wait(detail),
     }
 }
@@ -223,22 +236,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_retreats_only_at_a_lasting_error_or_after_its_timeout() {
-        let timeout = Some(Timeout { name: "drain_timeout", limit: Duration::from_secs(5), margin: Duration::from_secs(1) });
-        let (lasting, passing) = (|| Error::illegal_argument("refused"), || Error::Timeout { reason: "lag".into() });
+    fn a_run_retreats_only_if_it_is_aborted_or_after_its_timeout() {
+        let limit = Duration::from_secs(5);
+        let timeout = Some(Timeout { name: "drain_timeout", limit, margin: Duration::from_secs(1) });
+        let permanent = || Error::illegal_argument("refused");
+        let transient = || Error::Timeout { reason: "lag".into() };
+        let on_error = |error: &Error| if error.is_permanent() { OnError::Abort } else { OnError::Retry };
         let wait = || Progress::Wait("lag".into());
-        let late = || Progress::Retreat(Error::Timeout { reason: "[drain_timeout] of [5s] has passed: lag".into() });
+        let late = || Progress::Retreat(AbortCause::TimedOut { parameter: "drain_timeout", limit, detail: "lag".into() });
         for (attempted, timeout, seconds, progress) in [
             (Ok(Attempt::Done(7)), timeout, 9, Progress::Advance(7)),
             (Ok(Attempt::Waiting("lag".into())), timeout, 5, wait()),
             (Ok(Attempt::Waiting("lag".into())), timeout, 6, late()),
             (Ok(Attempt::Waiting("lag".into())), None, 9, wait()),
             (Ok(Attempt::Impossible("lag".into())), timeout, 9, wait()),
-            (Err(passing()), timeout, 0, wait()),
-            (Err(passing()), timeout, 9, late()),
-            (Err(lasting()), None, 0, Progress::Retreat(lasting())),
+            (Ok(Attempt::Abort(AbortCause::DiskFull)), None, 0, Progress::Retreat(AbortCause::DiskFull)),
+            (Err(transient()), timeout, 0, wait()),
+            (Err(transient()), timeout, 9, late()),
+            (Err(permanent()), None, 0, Progress::Retreat(AbortCause::Failed(permanent()))),
         ] {
-            assert_eq!(decide(attempted, timeout, Duration::from_secs(seconds), |error| *error == lasting()), progress);
+            assert_eq!(decide(attempted, timeout, Duration::from_secs(seconds), on_error), progress);
         }
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tandem_action::admin::put_mapping;
 use tandem_action::ask::ask;
 use tandem_action::write::staged::CopiedDocument;
-use tandem_common::{Context, Error, NodeId, Result, join_all, json};
+use tandem_common::{Context, Error, ErrorKind, NodeId, Result, join_all, json};
 use tandem_following::CcrServices;
 use tandem_following::changes::shard::Limits;
 use tandem_following::changes::{BeginFeed, ReadFeed, Start, ask_primaries};
@@ -226,7 +226,7 @@ impl Copier<'_> {
             // The positions stay before this round, so nothing is skipped even if the run should go on.
             let room = REFUSED_MAX.saturating_sub(self.alter.progress.refused.len());
             self.alter.progress.refused.extend(refused.into_iter().rev().take(room));
-            return Err(Error::illegal_argument(format!("the new index refuses more than [{REFUSED_MAX}] documents")));
+            return Err(ErrorKind::TooManyRefused.because(format!("the new index refuses more than [{REFUSED_MAX}] documents")));
         }
         self.alter.progress.refused = refused;
         Ok(())

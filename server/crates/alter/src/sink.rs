@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::write::staged::{self, CopiedDocument};
 use tandem_common::settings::catalogue::ROUTING_PARTITION_SIZE;
-use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_common::{Context, Error, ErrorClass, IndexUuid, Result};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_mapping::Mapping;
@@ -93,7 +93,7 @@ pub(crate) async fn apply(services: &CcrServices, context: &Context, batch: Batc
         documents = resolve_ids(origins, batch.elsewhere, documents, &mut refused);
     }
     for (position, error) in staged::write(services, context, Arc::clone(&new), batch.shard, &mut documents).await {
-        if error.status() != 400 {
+        if error.class() != ErrorClass::Invalid {
             return Err(error);
         }
         refused.push(refusal(&documents[position], &error));

@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::workflow::{ATTEMPT_LIMIT, Attempt, Position, Progress, Workflow};
+use tandem_action::workflow::{ATTEMPT_LIMIT, AbortCause, Attempt, OnError, Position, Progress, Workflow};
 use tandem_api::alter::CATCHING_UP;
 use tandem_archive::write::flush;
 use tandem_common::env::clock;
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, ErrorKind, IndexUuid, Result, Subject, log};
+use tandem_common::{Context, Error, ErrorClass, ErrorKind, IndexUuid, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_following::changes::{EndFeed, ask_primaries};
 use tandem_state::alter::{Alter, AlterStep};
@@ -77,8 +77,8 @@ impl Workflow for AlterWorkflow {
             if let Err(error) = &outcome
                 && alter.progress.positions == before
             {
-                if since.elapsed() >= STALL_TIMEOUT {
-                    return Err(Error::illegal_argument(format!("it has made no progress for [{}]: {error}", format_time(STALL_TIMEOUT))));
+                if since.elapsed() >= STALL_TIMEOUT && alter.step != AlterStep::Retreat {
+                    return Ok(Attempt::Abort(AbortCause::Stalled(STALL_TIMEOUT, error.clone())));
                 }
                 stalls.insert(alter.target.clone(), (since, before));
             }
@@ -86,8 +86,8 @@ impl Workflow for AlterWorkflow {
         })
     }
 
-    fn gives_up(alter: &Alter, error: &Error) -> bool {
-        alter.step != AlterStep::Retreat && (error.status() == 400 || error.is(ErrorKind::ChangesGone))
+    fn on_error(alter: &Alter, error: &Error) -> OnError {
+        if alter.step != AlterStep::Retreat && is_permanent(error) { OnError::Abort } else { OnError::Retry }
     }
 
     fn commit<'a>(&'a self, index: &'a str, alter: Alter, progress: Progress<AlterStep>) -> BoxFuture<'a, Result<()>> {
@@ -95,9 +95,9 @@ impl Workflow for AlterWorkflow {
             let change = match progress {
                 Progress::Advance(step) => AlterChange::Record(alter.progress, step, String::new()),
                 Progress::Wait(detail) => AlterChange::Record(alter.progress, alter.step, detail),
-                Progress::Retreat(error) => {
-                    log::warn!(index, %error, "an alter is given up");
-                    AlterChange::Fail(alter.progress, error.to_string())
+                Progress::Retreat(cause) => {
+                    log::warn!(index, error = %cause, "an alter is given up");
+                    AlterChange::Fail(alter.progress, cause.to_string())
                 }
             };
             let command = AlterCommand::Change { target: alter.target, revision: Some(alter.revision), change };
@@ -125,7 +125,7 @@ async fn attempt(services: &CcrServices, context: &Context, alter: &mut Alter) -
         return prepare(&mut copier).await;
     }
     if has_disk_at(&state, &copier.old, DiskLevel::Flood) || has_disk_at(&state, &copier.new, DiskLevel::Flood) {
-        return Err(Error::illegal_argument("a disk has reached the flood stage, and needs the room"));
+        return Ok(Attempt::Abort(AbortCause::DiskFull));
     }
     copier.renew_leases().await?;
     if has_disk_at(&state, &copier.new, DiskLevel::High) {
@@ -140,6 +140,11 @@ async fn attempt(services: &CcrServices, context: &Context, alter: &mut Alter) -
         AlterStep::Verify => verify(&mut copier).await,
         _ => switch(&mut copier).await,
     }
+}
+
+/// Whether the documents cannot be copied as planned. A block, or an index that a node does not know yet, is retried. Pure.
+fn is_permanent(error: &Error) -> bool {
+    error.is(ErrorKind::ChangesGone) || error.is(ErrorKind::TooManyRefused) || error.class() == ErrorClass::Invalid
 }
 
 fn waiting(detail: &str) -> Result<Attempt<AlterStep>> {
@@ -227,7 +232,7 @@ async fn verify(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     } else {
         return Ok(Attempt::Done(AlterStep::Switch));
     };
-    Err(Error::illegal_argument(format!("the verification has failed: the new index {difference}")))
+    Ok(Attempt::Abort(AbortCause::VerificationFailed(difference)))
 }
 
 fn sum(shards: &[ShardTotals]) -> ShardTotals {
@@ -326,7 +331,7 @@ async fn switch(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     }
     let began = clock::now();
     match hold_and_swap(copier).await {
-        Err(error) if error.status() != 400 && began.elapsed() >= copier.alter.options.max_hold => waiting(&format!(
+        Err(error) if error.class() != ErrorClass::Invalid && began.elapsed() >= copier.alter.options.max_hold => waiting(&format!(
             "the last writes did not fit into a hold of [{}]: {error}. If this lasts, send smaller bulks, or allow a longer hold with \
              POST /{}/_alter/_throttle?max_hold=5s",
             format_time(copier.alter.options.max_hold),
@@ -350,4 +355,23 @@ async fn hold_and_swap(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     log::info!(index = copier.old.name, held = ?began.elapsed(), "an alter asks for its switch");
     copier.submit(AlterChange::Switch(copier.alter.progress.clone())).await?;
     Ok(Attempt::Settled)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_error_about_the_documents_or_their_changes_aborts_an_alter() {
+        for (error, expected) in [
+            (ErrorKind::ChangesGone.because(""), true),
+            (ErrorKind::TooManyRefused.because(""), true),
+            (Error::mapper_parsing(""), true),
+            (Error::Forbidden { reason: String::new() }, false),
+            (Error::IndexNotFound { index: "i".into() }, false),
+            (Error::unreachable(""), false),
+        ] {
+            assert_eq!(is_permanent(&error), expected, "{error:?}");
+        }
+    }
 }

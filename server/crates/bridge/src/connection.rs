@@ -25,7 +25,7 @@ use tandem_common::settings::catalogue::{
     REST_AUTHORITIES, REST_AWS_CLIENT, REST_AWS_REGION, REST_CERTIFICATE, REST_KEY, REST_PASSWORD_FILE, REST_POLL_INTERVAL,
     REST_SOCKET_TIMEOUT, REST_TOKEN_FILE, REST_TOKEN_TYPE, REST_URLS, REST_USERNAME,
 };
-use tandem_common::{Backoff, Error, Result, Settings, outside, retry};
+use tandem_common::{Backoff, Error, ErrorClass, Result, Settings, outside, retry};
 use tandem_following::CcrServices;
 use tandem_repository::AwsSigner;
 use tandem_tls::http;
@@ -276,7 +276,11 @@ impl Connection {
     pub async fn json(&self, method: Method, target: &str, body: Option<&Value>) -> Result<Value> {
         let (body, mut retries) = (body.map_or(Body::None, Body::from), 0..self.1);
         let attempt = || async { self.send(method.clone(), target, body.clone()).await?.json::<Value>() };
-        let is_busy = |error: &Error| error.is_status() && matches!(error.status(), 429 | 502..=504) && retries.next().is_some();
+        let is_busy = |error: &Error| {
+            error.is_status()
+                && matches!(error.class(), ErrorClass::Overloaded | ErrorClass::Unanswered | ErrorClass::Unavailable)
+                && retries.next().is_some()
+        };
         retry(Backoff::new(PATIENT_PAUSES.0, PATIENT_PAUSES.1, PATIENT_PAUSES.0), attempt, is_busy).await
     }
 

@@ -6,7 +6,7 @@ use super::{Connection, is_rest, push};
 use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, NodeId, Result, Settings};
+use tandem_common::{Context, Error, ErrorClass, NodeId, Result, Settings};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::promote::{Promoted, PromotedShard};
 use tandem_following::shard_loop::ShardWork;
@@ -68,7 +68,7 @@ impl Source for RestSource {
     /// A proxy may stand before the leader.
     fn is_unheard(&self, error: &Error) -> bool {
         let is_silent = matches!(error, Error::Connect { .. } | Error::Io { .. }) || error.type_name() == "socket_timeout_exception";
-        is_silent || (error.is_status() && (502..=504).contains(&error.status()))
+        is_silent || (error.is_status() && matches!(error.class(), ErrorClass::Unanswered | ErrorClass::Unavailable))
     }
 
     async fn take_definitions(

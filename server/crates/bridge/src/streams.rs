@@ -8,7 +8,7 @@ use crate::translate::{Product, ServerVersion};
 use crate::{Connection, backing};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use tandem_common::{Result, feature_level, pattern};
+use tandem_common::{ErrorClass, Result, feature_level, pattern};
 use tandem_state::ClusterState;
 use tandem_state::streams::{backing_index_name, split_backing_name};
 
@@ -52,9 +52,11 @@ impl Streams {
         match connection.fetch("/_data_stream").await {
             Ok(answer) => Ok(Self::of(answer["data_streams"].as_array().into_iter().flatten())),
             // The builds without X-Pack have no streams.
-            Err(error) if matches!(error.status(), 400 | 404 | 405) => Ok(Self::default()),
+            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::NotFound | ErrorClass::Unsupported) => {
+                Ok(Self::default())
+            }
             // This costs the old cluster more, and needs no right that following does not need.
-            Err(error) if matches!(error.status(), 401 | 403) => {
+            Err(error) if matches!(error.class(), ErrorClass::Unauthenticated | ErrorClass::Forbidden) => {
                 let state = connection.fetch("/_cluster/state/metadata?filter_path=metadata.data_stream").await?;
                 Ok(Self::of(state["metadata"]["data_stream"]["data_stream"].as_object().into_iter().flat_map(|streams| streams.values())))
             }

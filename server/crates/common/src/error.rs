@@ -2,7 +2,7 @@
 //!
 //! `Display` is exactly OpenSearch's reason text. [`Error::type_name`], [`Error::status`] and [`Error::is_retryable`] decide how an error
 //! is reported and retried. The enum is serialized between nodes and clusters, so the caller sees the original variant. Code never branches
-//! on message text.
+//! on message text, and a background task goes by [`Error::class`].
 
 use crate::ids::IndexUuid;
 use serde::{Deserialize, Serialize};
@@ -840,86 +840,12 @@ impl Error {
     /// The HTTP status.
     pub fn status(&self) -> u16 {
         match self {
-            Error::IllegalArgument { .. }
-            | Error::ActionRequestValidation { .. }
-            | Error::Validation { .. }
-            | Error::Parsing { .. }
-            | Error::XContentParse { .. }
-            | Error::Script { .. }
-            | Error::ScriptFailed(_)
-            | Error::Thrown { .. }
-            | Error::JsonParse { .. }
-            | Error::NamedObjectNotFound { .. }
-            | Error::QuerySyntax { .. }
-            | Error::TooManyClauses { .. }
-            | Error::JsonEof { .. }
-            | Error::NotXContent { .. }
-            | Error::Parse { .. }
-            | Error::InputCoercion { .. }
-            | Error::StreamConstraints { .. }
-            | Error::MapperParsing { .. }
-            | Error::StrictDynamicMapping { .. }
-            | Error::ResourceAlreadyExists { .. }
-            | Error::AlreadyExists { .. }
-            | Error::InvalidIndexName { .. }
-            | Error::InvalidIndexTemplate { .. }
-            | Error::InvalidAliasName { .. }
-            | Error::AliasIsIndex { .. }
-            | Error::IndexClosed { .. }
-            | Error::RoutingMissing { .. }
-            | Error::DocumentSourceMissing { .. }
-            | Error::QueryShard { .. }
-            | Error::Settings { .. }
-            | Error::NumberFormat { .. }
-            | Error::DateTimeParse { .. }
-            | Error::DateTime { .. }
-            | Error::AggregationExecution { .. }
-            | Error::ArrayIndexOutOfBounds { .. }
-            | Error::AggregationInitialization { .. } => 400,
-            Error::Forbidden { .. } => 403,
-            Error::IndexNotFound { .. }
-            | Error::IndexNotFoundBecause { .. }
-            | Error::IndexNotFoundForWrite { .. }
-            | Error::ShardNotFound { .. }
-            | Error::AliasesNotFound { .. }
-            | Error::IndexTemplateMissing { .. }
-            | Error::DocumentMissing { .. }
-            | Error::ResourceNotFound { .. }
-            | Error::NoSuchRemoteCluster { .. }
-            | Error::RetentionLeaseNotFound { .. } => 404,
-            Error::VersionConflict { .. } => 409,
-            Error::ContentTooLong { .. } => 413,
-            Error::Rejected { .. } | Error::CircuitBreaking { .. } | Error::DiskFull { .. } => 429,
             Error::ClusterBlock { status, .. } | Error::Named { status, .. } => *status,
             Error::SearchPhaseFailed { cause, .. } | Error::Several { first: cause, .. } | Error::InProcessor { error: cause, .. } => {
                 cause.status()
             }
             Error::SearchPhaseExecution { failures, .. } => failures.iter().map(|f| f.reason.status()).max().unwrap_or(503),
-            Error::ShardNotReady { .. }
-            | Error::NoShardAvailable { .. }
-            | Error::UnavailableShards { .. }
-            | Error::NothingWritten { .. }
-            | Error::ClusterManagerNotDiscovered { .. }
-            | Error::FileHangs { .. }
-            | Error::TooManyBuckets { .. } => 503,
-            Error::Timeout { .. } => 504,
-            Error::ConnectTransport { .. }
-            | Error::Connect { .. }
-            | Error::NoSuchNode { .. }
-            | Error::TaskCancelled { .. }
-            | Error::RetentionLeaseAlreadyExists { .. }
-            | Error::RetentionLeaseInvalid { .. }
-            | Error::HistoryNotAvailable { .. }
-            | Error::HistoryMismatch { .. }
-            | Error::IllegalState { .. }
-            | Error::Search { .. }
-            | Error::TooManyNestedClauses { .. }
-            | Error::UnsupportedOperation { .. }
-            | Error::Replication { .. }
-            | Error::FollowRuleExists { .. }
-            | Error::Io { .. }
-            | Error::Corrupt { .. }
-            | Error::Internal { .. } => 500,
+            _ => self.class().status(),
         }
     }
 

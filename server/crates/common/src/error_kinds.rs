@@ -26,6 +26,14 @@ pub enum ErrorKind {
     UnknownRoute,
     /// An online reindex has replaced the index that a request was routed to. Nothing was written.
     IndexAltered,
+    /// A leader cluster has lost a state that its follower has taken metadata from.
+    LeaderRolledBack,
+    /// A shard task has found that its leader index was restored from a snapshot. It pauses the index.
+    LeaderRestored,
+    /// A step of a migration cannot succeed. It aborts a phase that can be undone.
+    MigrationFailed,
+    /// The new index of an online reindex refuses too many documents. It aborts the run.
+    TooManyRefused,
 }
 
 impl ErrorKind {
@@ -46,6 +54,10 @@ impl ErrorKind {
             Self::IndexAltered => ("index_altered_exception", 503),
             Self::ChangesGone => ("changes_gone_exception", 410),
             Self::PushRefused => ("push_refused_exception", 400),
+            Self::LeaderRolledBack => ("metadata_history_mismatch_exception", 400),
+            Self::LeaderRestored => ("leader_restored_exception", 400),
+            Self::MigrationFailed => ("migration_exception", 400),
+            Self::TooManyRefused => ("too_many_refused_exception", 400),
             Self::UnknownRoute => ("unknown_route_exception", 400),
         }
     }
@@ -90,6 +102,11 @@ impl Error {
     /// Whether an index does not exist.
     pub fn is_missing_index(&self) -> bool {
         self.type_name() == "index_not_found_exception"
+    }
+
+    /// Whether no connection has the alias that was asked for.
+    pub fn is_unknown_remote(&self) -> bool {
+        self.type_name() == "no_such_remote_cluster_exception"
     }
 
     /// Whether a snapshot does not exist.

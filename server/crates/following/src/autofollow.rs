@@ -14,10 +14,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Reconciler, Result, Subject, join_in_batches, log, retry};
+use tandem_common::{Action, Backoff, Context, Error, ErrorClass, IndexUuid, Reconciler, Result, Subject, join_in_batches, log, retry};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup};
 use tandem_state::command::{Command, NoteLeaderPosition, PauseFollowRule};
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::{ClusterState, FollowRule, PersistentTask};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow");
@@ -271,7 +272,7 @@ fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
             forgets_position: false,
         });
     };
-    let pause = PauseGroup { group: group.name.clone(), reason: "AutoPaused: the task of the group was cancelled by user".into() };
+    let pause = PauseGroup { group: group.name.clone(), reason: PauseCause::Other.reason("the task of the group was cancelled by user") };
     Command::Group(Box::new(GroupCommand::Pause(pause)))
 }
 
@@ -281,8 +282,11 @@ fn millis(time: Duration) -> i64 {
 
 /// Returns the delay before retrying a start: short for transient errors and blocks, otherwise the configured retry interval.
 fn retry_after(state: &ClusterState, error: &Error) -> Duration {
-    let may_pass = error.is_retryable() || error.status() >= 500 || error.status() == 403;
-    if may_pass || matches!(error, Error::Validation { .. }) { RETRY_START } else { AUTOFOLLOW_RETRY.get(state).unwrap_or_default() }
+    // A block, a missing permission or the limit of shards is often lifted soon.
+    let class = error.class();
+    let is_transient = error.is_retryable() || matches!(class, ErrorClass::Unavailable | ErrorClass::Unanswered | ErrorClass::Internal);
+    let is_blocked = class == ErrorClass::Forbidden || matches!(error, Error::Validation { .. });
+    if is_transient || is_blocked { RETRY_START } else { AUTOFOLLOW_RETRY.get(state).unwrap_or_default() }
 }
 
 /// Returns whether a follower is still bootstrapping.

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use std::time::Duration;
 use tandem_cluster::transport::REMOTE_SILENCE_MAX;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, SeqNo};
+use tandem_common::{Error, ErrorClass, SeqNo};
 use tokio::sync::watch;
 
 /// The progress of one follower shard during its time on this node.
@@ -159,7 +159,7 @@ impl FollowProgress {
     pub fn count_failed_read(&self, error: &Error) {
         let mut inner = self.inner.lock();
         inner.failed_reads += 1;
-        inner.throttled_reads += u64::from(error.status() == 429);
+        inner.throttled_reads += u64::from(error.class() == ErrorClass::Overloaded);
     }
 
     /// Counts a batch that could not be written.

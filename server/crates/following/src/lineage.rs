@@ -6,12 +6,10 @@
 use bytes::Bytes;
 use tandem_cluster::ClusterService;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, ErrorKind, Result, feature_level};
 use tandem_state::lineage::StatePosition;
 use tandem_state::pause_cause::PUT_BACK;
 use tandem_state::{ClusterState, ReplicationEntry};
-
-const MISMATCH: &str = "metadata_history_mismatch_exception";
 
 /// Returns a position as it is sent.
 pub fn write(position: Option<&StatePosition>) -> Bytes {
@@ -58,7 +56,7 @@ pub fn require_answered(asked: Option<&StatePosition>, (uuid, name): (&str, &str
 
 /// Whether the leader has lost a state that this cluster has taken metadata from.
 pub fn is_mismatch(error: &Error) -> bool {
-    error.type_name() == MISMATCH
+    error.is(ErrorKind::LeaderRolledBack)
 }
 
 fn mismatch(leader: &str, position: &StatePosition) -> Error {
@@ -67,5 +65,5 @@ fn mismatch(leader: &str, position: &StatePosition) -> Error {
          keeps what it has. Promote it to go on with that, or resume it with force_resume=true to take the older state",
         position.version
     );
-    Error::named(MISMATCH, 400, reason)
+    ErrorKind::LeaderRolledBack.because(reason)
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, feature_level};
+use tandem_common::{Context, Error, ErrorKind, HistoryId, IndexUuid, Result, feature_level};
 use tandem_indices::history::deltas::read_lineage;
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
@@ -189,6 +189,11 @@ pub(crate) fn restored(index: &str) -> Error {
     Error::illegal_argument(format!(
         "The leader of {index} was {RESTORED}. Use force_resume=true to take over its state; what is dropped here is saved."
     ))
+}
+
+/// Returns the error that pauses the follower of a restored leader.
+pub(crate) fn leader_restored(index: &str) -> Error {
+    ErrorKind::LeaderRestored.because(restored(index).to_string())
 }
 
 /// Whether every shard shares history with the leader's shard of its number.

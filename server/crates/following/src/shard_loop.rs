@@ -1,6 +1,6 @@
-//! The loop that keeps one shard in step with another cluster, and the rule for which of its errors last.
+//! The loop that keeps one shard in step with another cluster, and the rule for which of its errors pause it.
 //!
-//! An error that may pass is noted and retried with backoff. One that lasts pauses the work, with the error as the reason.
+//! A transient error is noted and retried with backoff. A permanent one pauses the work, unless its kind of work retries that too.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -16,8 +16,17 @@ pub struct Retries {
     pub longest: Duration,
     /// The maximum jitter added to each pause.
     pub spread: Duration,
-    /// The exceptions to the rule of [`Self::lasts`]: errors that are retried all the same.
-    pub may_pass: fn(&Error) -> bool,
+    /// The permanent errors that are retried all the same.
+    pub also_retries: fn(&Error) -> bool,
+}
+
+/// What follows an error of an attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnError {
+    /// Another attempt, after the backoff.
+    Retry,
+    /// The work waits for an operator.
+    Pause,
 }
 
 impl Retries {
@@ -26,11 +35,9 @@ impl Retries {
         Backoff::new(self.first, self.longest, self.spread)
     }
 
-    /// Whether trying again cannot help: the request is refused for another reason than load, or the histories have parted.
-    pub fn lasts(self, error: &Error) -> bool {
-        let is_refused = error.status() < 500 && error.status() != 429;
-        let has_parted = matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. });
-        !error.is_retryable() && (is_refused || has_parted) && !(self.may_pass)(error)
+    /// Decides what follows an error. Pure.
+    pub fn on_error(self, error: &Error) -> OnError {
+        if error.is_permanent() && !(self.also_retries)(error) { OnError::Pause } else { OnError::Retry }
     }
 }
 
@@ -40,7 +47,7 @@ pub trait ShardWork: Send {
     /// How it is retried.
     fn retries(&self) -> Retries;
 
-    /// Makes one attempt, and resets `backoff` whenever it gets on. Breaks once the work is no longer this task's.
+    /// Makes one attempt, and resets `backoff` on progress. Breaks once the work is no longer this task's.
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>>;
 
     /// Removes the cause of an error, so that the next attempt can follow at once. Otherwise returns the error that stands.
@@ -48,7 +55,7 @@ pub trait ShardWork: Send {
         Err(error)
     }
 
-    /// Whether something else deals with this error at present, so that it is retried even if it lasts.
+    /// Whether something else deals with this error at present, so that it is retried even if it is permanent.
     fn is_excused(&self, _error: &Error) -> bool {
         false
     }
@@ -59,7 +66,7 @@ pub trait ShardWork: Send {
     }
 }
 
-/// Runs `work` until it breaks or is paused. `note` gets every failure, and `pause` a lasting one; it returns whether it has succeeded.
+/// Runs `work` until it breaks or is paused. `note` gets every failure, and `pause` a permanent one; it returns whether it has succeeded.
 pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl Fn(&Error), pause: impl Fn(Error) -> F) {
     let retries = work.retries();
     let mut backoff = retries.backoff();
@@ -71,7 +78,7 @@ pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl 
         };
         note(&error);
         let Err(error) = work.recover(error).await else { continue };
-        if retries.lasts(&error) && !work.is_excused(&error) && pause(error.clone()).await {
+        if retries.on_error(&error) == OnError::Pause && !work.is_excused(&error) && pause(error.clone()).await {
             return;
         }
         work.wait_to_retry(&error, &mut backoff).await;

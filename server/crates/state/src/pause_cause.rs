@@ -1,12 +1,14 @@
 //! Why a follower or a group is paused.
 //!
-//! The cluster state and `_status` hold a pause as its reason alone, in the form of OpenSearch's replication plugin, and nodes and clusters
-//! of 0.10.5 write nothing else. [`PauseCause::of`] is the one place that reads this form; all other code decides by the cause.
+//! The cluster state and `_status` hold a pause as its reason alone, in the form of OpenSearch's replication plugin, and earlier releases
+//! write nothing else. [`PauseCause::reason`] writes this form and [`PauseCause::of`] reads it; all other code decides by the cause.
+
+use tandem_common::{Error, ErrorKind};
 
 /// How the reason of an automatic pause begins.
 pub const AUTOMATIC: &str = "AutoPaused: ";
 /// How the reason of [`PauseCause::Lacking`] begins.
-pub const LACKS: &str = "AutoPaused: this cluster lacks what the index needs: ";
+const LACKS: &str = "AutoPaused: this cluster lacks what the index needs: ";
 /// A part of the reason of [`PauseCause::LeaderPutBack`].
 pub const PUT_BACK: &str = "was put back to an older state";
 /// A part of the reason of [`PauseCause::LeaderRestored`].
@@ -79,7 +81,39 @@ impl PauseCause {
         }
     }
 
-    /// Returns the cause of a pause with this reason.
+    /// Returns the cause of the pause that a permanent error of a shard leads to.
+    pub fn from_error(error: &Error) -> Self {
+        match error {
+            Error::HistoryMismatch { .. } => Self::HistoryLost,
+            Error::RetentionLeaseNotFound { .. } => Self::LeaseExpired,
+            Error::IndexClosed { .. } => Self::LeaderClosed,
+            _ if error.is(ErrorKind::LeaderRolledBack) => Self::HistoryLost,
+            _ if error.is(ErrorKind::LeaderRestored) => Self::LeaderRestored,
+            _ if error.is_missing_index() => Self::LeaderMissing,
+            _ if error.is_unknown_remote() => Self::ConnectionMissing,
+            _ if error.is_security_refusal() => Self::PermissionMissing,
+            _ if error.is_status() => Self::NotAllowed,
+            _ => Self::Other,
+        }
+    }
+
+    /// Returns the reason to store for an automatic pause. [`Self::of`] reads it as this cause, however `message` is worded.
+    pub fn reason(self, message: &str) -> String {
+        let reason = format!("{AUTOMATIC}{message}");
+        if Self::of(&reason) == self {
+            return reason;
+        }
+
+        // The message lacks the mark of this cause, or quotes that of another. In capitals, a quoted mark stays legible and does not count.
+        let message = MARKS.iter().fold(message.to_owned(), |message, (mark, _)| message.replace(mark, &mark.to_uppercase()));
+        match MARKS.iter().find(|(_, cause)| *cause == self) {
+            Some((LACKS, _)) => format!("{LACKS}{message}"),
+            Some((mark, _)) => format!("{AUTOMATIC}{message} ({mark})"),
+            None => format!("{AUTOMATIC}{message}"),
+        }
+    }
+
+    /// Returns the cause of a pause with this reason. `apply` calls it, so its result must never change.
     pub fn of(reason: &str) -> Self {
         if !reason.starts_with(AUTOMATIC) {
             return Self::Requested;
@@ -91,6 +125,17 @@ impl PauseCause {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_wording_of_a_message_changes_the_cause() {
+        let messages = MARKS.iter().map(|(mark, _)| *mark).chain(["", "reworded"]);
+        for message in messages {
+            for cause in MARKS.iter().map(|(_, cause)| *cause).chain([PauseCause::Other]) {
+                assert_eq!(PauseCause::of(&cause.reason(message)), cause, "{message}");
+            }
+        }
+        assert_eq!(PauseCause::Lacking.reason("a file"), "AutoPaused: this cluster lacks what the index needs: a file");
+    }
 
     #[test]
     fn the_reasons_that_the_release_before_stores_have_their_causes() {

@@ -66,7 +66,7 @@ impl Recipient {
         services.tasks.spawn("notification", async move {
             let (_permit, mut pauses) = (permit, RETRY_PAUSES.into_iter());
             while let Err(error) = Box::pin(self.send(&own, &context, &message)).await {
-                let Some(pause) = pauses.next().filter(|_| error.status() == 429 || error.status() >= 500) else {
+                let Some(pause) = pauses.next().filter(|_| !error.class().is_refusal()) else {
                     log::warn!(recipient = ?self, %error, "a notification was not delivered");
                     return;
                 };

@@ -117,7 +117,7 @@ impl Recorder {
 async fn send(services: &Services, context: &Context, index: &Arc<IndexMetadata>, report: &ByQueryReport, timeout: Duration) -> Result<()> {
     let deadline = clock::now() + timeout;
     let attempt = || forward::report_by_query(services, context.within(ATTEMPT_TIMEOUT), index, report);
-    let is_transient = |error: &Error| matches!(error.status(), 429 | 500..) && clock::now() < deadline;
+    let is_transient = |error: &Error| !error.class().is_refusal() && clock::now() < deadline;
     retry(Backoff::constant(RETRY_PAUSE), attempt, is_transient).await
 }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::budget::{self, Budget};
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, Error, Result, log};
+use tandem_common::{Action, Context, Error, ErrorClass, Result, log};
 use tandem_query::{SortSpec, SourceFilter};
 
 /// How long one page may take.
@@ -102,7 +102,7 @@ impl Source {
     /// Whether the request may be sent again without a page getting lost unnoticed.
     pub(super) fn may_repeat(&self, error: &Error) -> bool {
         // A page that exceeded its budget was stopped halfway, and would not fit next time either.
-        let is_rejected = error.status() == 429 && !is_over_budget(error);
+        let is_rejected = error.class() == ErrorClass::Overloaded && !is_over_budget(error);
         is_rejected || matches!(self, Source::Remote(remote) if remote.may_repeat(error))
     }
 

@@ -15,7 +15,7 @@ use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{REINDEX_RETRY_BACKOFF, REINDEX_RETRY_COUNT};
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, Backoff, Context, Error, Result};
+use tandem_common::{Action, Backoff, Context, Error, ErrorClass, Result};
 
 /// The retry limit for a request that is rejected with 429, followed by the initial and the maximum backoff.
 const RETRIES_MAX: u32 = 11;
@@ -183,13 +183,13 @@ impl<'a> Worker<'a> {
                     let mut again = Vec::new();
                     for (item, response) in items.into_iter().zip(responses) {
                         match &response.outcome {
-                            Err(error) if error.status() == 429 && retries.left > 0 => again.push(item),
+                            Err(error) if error.class() == ErrorClass::Overloaded && retries.left > 0 => again.push(item),
                             _ => self.record(response),
                         }
                     }
                     items = again;
                 }
-                Err(error) if error.status() == 429 && retries.left > 0 => {}
+                Err(error) if error.class() == ErrorClass::Overloaded && retries.left > 0 => {}
                 Err(error) => return Err(error),
             }
             if !items.is_empty() {

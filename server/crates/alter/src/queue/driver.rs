@@ -7,10 +7,9 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::workflow::{ATTEMPT_LIMIT, Attempt, Position, Progress, Workflow};
+use tandem_action::workflow::{ATTEMPT_LIMIT, AbortCause, Attempt, OnError, Position, Progress, Workflow};
 use tandem_api::alter::AlterRequest;
 use tandem_common::env::clock;
-use tandem_common::units::format_time;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -50,23 +49,18 @@ impl Workflow for QueueWorkflow {
         Box::pin(async move {
             let (None, Some(next)) = (&queue.current, queue.pending.front()) else { return Ok(Attempt::Settled) };
             let context = Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT);
-            let turn = match decide(&self.0, &context, next, &queue.request).await {
-                Ok(turn) => turn,
-                Err(error) => Turn::Wait(error.to_string()),
-            };
+            let attempt = decide(&self.0, &context, next, &queue.request).await.unwrap_or_else(|error| Attempt::Waiting(error.to_string()));
+
             let is_overdue = queue.waiting_since_millis.is_some_and(|since| clock::wall_since(since) >= WAIT_TIMEOUT);
-            Ok(match turn {
-                Turn::Wait(cause) if is_overdue => {
-                    Attempt::Done(Turn::Fail(format!("it could not start for [{}]: {cause}", format_time(WAIT_TIMEOUT))))
-                }
-                Turn::Wait(cause) => Attempt::Waiting(cause),
-                turn => Attempt::Done(turn),
+            Ok(match attempt {
+                Attempt::Waiting(blocker) if is_overdue => Attempt::Abort(AbortCause::NeverStarted(WAIT_TIMEOUT, blocker)),
+                attempt => attempt,
             })
         })
     }
 
-    fn gives_up(_queue: &AlterQueue, _error: &Error) -> bool {
-        false
+    fn on_error(_queue: &AlterQueue, _error: &Error) -> OnError {
+        OnError::Retry
     }
 
     fn commit<'a>(&'a self, name: &'a str, queue: AlterQueue, progress: Progress<Turn>) -> BoxFuture<'a, Result<()>> {
@@ -75,7 +69,7 @@ impl Workflow for QueueWorkflow {
             let turn = match progress {
                 Progress::Advance(turn) => turn,
                 Progress::Wait(cause) => Turn::Wait(cause),
-                Progress::Retreat(error) => Turn::Fail(error.to_string()),
+                Progress::Retreat(cause) => Turn::Fail(cause.to_string()),
             };
             let command = QueueCommand::Turn { id: queue.id.clone(), index: next.name.clone(), turn };
             submit(&self.0, &Context::background(ACTION), AlterCommand::Queue(name.to_owned(), command)).await.map(drop)
@@ -84,23 +78,23 @@ impl Workflow for QueueWorkflow {
 }
 
 #[tandem_common::boxed]
-async fn decide(services: &CcrServices, context: &Context, next: &QueuedIndex, request: &str) -> Result<Turn> {
+async fn decide(services: &CcrServices, context: &Context, next: &QueuedIndex, request: &str) -> Result<Attempt<Turn>> {
     let state = services.cluster.state();
     let Some(index) = state.indices.get(&next.name).filter(|index| index.creation_date == next.creation_date) else {
-        return Ok(Turn::Skip("it was deleted".to_owned()));
+        return Ok(Attempt::Done(Turn::Skip("it was deleted".to_owned())));
     };
     if !state.is_leader_index(index) {
-        return Ok(Turn::Fail("another cluster leads the index now; start the alter again there".to_owned()));
+        return Ok(Attempt::Abort(AbortCause::LeaderChanged));
     }
 
     let request: AlterRequest = serde_json::from_str(request).map_err(|error| Error::internal(error.to_string()))?;
     match reason_to_skip(services, context, index, &request).await {
         Ok(None) => {}
-        Ok(Some(reason)) => return Ok(Turn::Skip(reason)),
+        Ok(Some(reason)) => return Ok(Attempt::Done(Turn::Skip(reason))),
         // The index has changed since the plan, and the request no longer fits it.
-        Err(error) => return Ok(Turn::Fail(error.to_string())),
+        Err(error) => return Ok(Attempt::Abort(AbortCause::Failed(error))),
     }
 
     let (plan, start) = plan::make(services, context, &next.name, &request, SAMPLE_DOCUMENTS).await?;
-    Ok(if plan.blockers.is_empty() { Turn::Start(start) } else { Turn::Wait(plan.blockers.join("; ")) })
+    Ok(if plan.blockers.is_empty() { Attempt::Done(Turn::Start(start)) } else { Attempt::Waiting(plan.blockers.join("; ")) })
 }

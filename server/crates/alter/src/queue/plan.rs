@@ -11,7 +11,7 @@ use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_api::alter::{AlterPlan, AlterRequest, SkippedIndex};
 use tandem_common::settings::catalogue::DISK_THRESHOLD;
 use tandem_common::units::format_bytes;
-use tandem_common::{Context, Error, Result, feature_level, join_in_batches};
+use tandem_common::{Context, Error, ErrorClass, Result, feature_level, join_in_batches};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::allocation::watermarks::Watermarks;
@@ -164,7 +164,7 @@ async fn plan_one(
         Ok((plan, _)) => Ok(Planned::Altered(plan)),
         Err(Error::IndexNotFound { .. }) => Ok(Planned::Skipped("it was deleted".to_owned())),
         // The request may fit some of the indices, as when only they have an analyzer. The plan names the others.
-        Err(error) if error.status() == 400 => {
+        Err(error) if error.class() == ErrorClass::Invalid => {
             Ok(Planned::Altered(AlterPlan { index: index.name.clone(), blockers: vec![error.to_string()], ..AlterPlan::default() }))
         }
         Err(error) => Err(error),

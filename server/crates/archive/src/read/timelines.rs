@@ -10,7 +10,7 @@ use crate::format::{Timeline, TimelineEnd, TimelineStore, keys};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, join_in_batches};
+use tandem_common::{Error, ErrorClass, Result, join_in_batches};
 use tandem_repository::Repository;
 use tandem_state::ClusterState;
 use tandem_state::archive::Succession;
@@ -294,7 +294,7 @@ impl Survey {
         let has_time = |extent: Extent| (extent.oldest.at_millis..=extent.newest.at_millis).contains(&millis);
         let others = self.lines.iter().filter(|line| line.record.id != timeline && line.extent.is_some_and(has_time));
         let others: Vec<String> = others.map(Line::summary).collect();
-        if others.is_empty() || error.status() != 400 {
+        if others.is_empty() || error.class() != ErrorClass::Invalid {
             return error;
         }
         refusal(format!("{error}. Name as [timeline] one that has that time: {}", others.join("; ")))

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tandem_action::admin::put_mapping::merge_and_replace;
 use tandem_analysis::rule_for_new_index;
 use tandem_common::settings::catalogue::{NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, PROVIDED_NAME};
-use tandem_common::{Action, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
+use tandem_common::{Action, Context, Error, ErrorClass, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_following::{CcrServices, analysis, mapping_trial, roles};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_state::command::{Command, PutMapping, SyncFollower};
@@ -141,7 +141,7 @@ pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: 
     roles::drop_foreign_aliases(services, entry.roles.as_ref(), name, &mut leader);
     let (state, context) = (services.cluster.state(), Context::background(ACTION));
     let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| super::not_here(name))?;
-    let refused = |error: Error| match error.status() == 400 || matches!(error, Error::ResourceNotFound { .. }) {
+    let refused = |error: Error| match error.class() == ErrorClass::Invalid || matches!(error, Error::ResourceNotFound { .. }) {
         true => cannot_follow(format!("a change of the leader index cannot be followed: {error}")),
         false => error,
     };

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, IndexUuid, Result, blocking, planted};
+use tandem_common::{Error, ErrorClass, IndexUuid, Result, blocking, planted};
 use tandem_following::CcrServices;
 use tandem_state::document_routing::shard_of;
 use tandem_state::{IndexMetadata, ReplicationEntry};
@@ -183,7 +183,7 @@ impl LeaderShard {
         let target = format!("/{}/_search?size=0&preference={}", encode(&self.index), encode(&format!("_shards:{}", self.number)));
         let has_pipelines = match self.connection.fetch(&format!("{target}&search_pipeline=_none")).await {
             // The refusal is of the parameter only if the search succeeds without it.
-            Err(error) if error.status() == 400 => self.connection.fetch(&target).await.map(|_| false)?,
+            Err(error) if error.class() == ErrorClass::Invalid => self.connection.fetch(&target).await.map(|_| false)?,
             answer => answer.map(|_| true)?,
         };
         *self.shared.has_pipelines.lock() = Some((has_pipelines, clock::now()));

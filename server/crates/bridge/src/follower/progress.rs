@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, Result, blocking};
+use tandem_common::{Context, Error, ErrorClass, Result, blocking};
 use tandem_following::CcrServices;
 use tandem_following::drain::{Drain, LOOK_INTERVAL};
 use tandem_following::sections::RestLeaderStatus;
@@ -157,7 +157,7 @@ impl ShardProgress {
 
     /// Whether the leader's cluster answers, if only to say that the index is gone or closed.
     fn is_leader_reachable(&self) -> bool {
-        let is_answer = |error: &Error| error.is_missing_index() || (error.is_status() && error.status() == 400);
+        let is_answer = |error: &Error| error.is_missing_index() || (error.is_status() && error.class() == ErrorClass::Invalid);
         self.leader_answered || self.error.as_ref().is_some_and(|(error, _)| is_answer(error))
     }
 

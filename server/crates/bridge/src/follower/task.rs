@@ -13,7 +13,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Backoff, Error, Result, log};
+use tandem_common::{Backoff, Error, ErrorClass, Result, log};
 use tandem_following::CcrServices;
 use tandem_following::shard_loop::{Retries, ShardWork};
 use tokio::sync::{OwnedMutexGuard, watch};
@@ -163,7 +163,7 @@ impl CopyTask {
             _ if tick.began < self.round_ended => Ok(None),
             Ok(stats) => Ok(stats.shard(&leader.index, &leader.uuid, self.local.shard.shard_id().shard).ok()),
             // The refusal may be about another index.
-            Err(error) if matches!(error.status(), 400 | 403 | 404) => Ok(None),
+            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Forbidden | ErrorClass::NotFound) => Ok(None),
             Err(error) => Err(error.clone()),
         }
     }

@@ -14,7 +14,7 @@ use super::store::LocalShard;
 use crate::follower::Memory;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Error, ErrorClass, Result, blocking};
 use tandem_following::CcrServices;
 use tandem_following::verify::{Depth, Difference, VerifiedShard};
 use tandem_index::searcher::ShardSearcher;
@@ -81,7 +81,7 @@ async fn first_difference(
     while cursor.sealed() < checkpoint {
         let sealed = cursor.sealed();
         let batch = match pager.read(leader, node, &mut cursor, checkpoint).await {
-            Err(error) if matches!(error.status(), 400 | 429) && refusals < REFUSALS_MAX => {
+            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Overloaded) && refusals < REFUSALS_MAX => {
                 refusals += 1;
                 continue;
             }

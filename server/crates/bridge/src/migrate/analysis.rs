@@ -4,7 +4,7 @@
 //! an attempt that was cut short can be repeated.
 
 use super::fence::write_block;
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::OldIndex;
 use super::way_back::require_acknowledged;
 use crate::push::{self, target};
@@ -34,7 +34,7 @@ pub(super) async fn send(work: &mut Work<'_>, index: &IndexMetadata, there: &Old
     if !lacking.is_empty() || there.is_closed() || there.target.is_blocked() {
         match put_closed(&work.connection, &found, &lacking).await {
             Ok(()) => _ = work.migration.ledger.refused.remove(&subject),
-            Err(error) if is_lasting(&error) => {
+            Err(error) if is_refusal(&error) => {
                 let what = there.target.stream.as_ref().map_or_else(|| "it".to_owned(), |stream| format!("the data stream [{stream}]"));
                 work.migration.ledger.refused.insert(subject, format!("{error}; delete {what} there, and this one is pushed anew"));
             }
@@ -42,7 +42,7 @@ pub(super) async fn send(work: &mut Work<'_>, index: &IndexMetadata, there: &Old
         }
         match require_acknowledged(&work.connection, &format!("/{}/_open?wait_for_active_shards=1", encode(&there.name)), None).await {
             // A server that closes no index opens none either.
-            Err(error) if is_lasting(&error) && !there.is_closed() => {}
+            Err(error) if is_refusal(&error) && !there.is_closed() => {}
             opened => opened?,
         }
         target::put_settings(&work.connection, &there.name, &found.settings).await?;

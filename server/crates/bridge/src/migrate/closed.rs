@@ -3,7 +3,7 @@
 //! A closed index cannot be pushed, nor tell whether it has been. So a rollback opens it under a write block, and closes its counterpart
 //! before that could take a write. One that retreats closes it again.
 
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::{self, Survey, counterpart};
 use super::way_back::{blocked, require_acknowledged, selected};
 use crate::follower::lists;
@@ -98,7 +98,7 @@ pub(super) async fn close_counterparts(work: &mut Work<'_>) -> Result<()> {
 pub(super) async fn close_there(work: &mut Work<'_>, names: &BTreeSet<String>, subject: &str) -> Result<()> {
     for list in lists(names) {
         match require_acknowledged(&work.connection, &format!("/{list}/_close"), None).await {
-            Err(error) if is_lasting(&error) => _ = work.migration.ledger.refused.insert(subject.to_owned(), error.to_string()),
+            Err(error) if is_refusal(&error) => _ = work.migration.ledger.refused.insert(subject.to_owned(), error.to_string()),
             done => done?,
         }
     }

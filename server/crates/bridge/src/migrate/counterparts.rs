@@ -2,15 +2,15 @@
 
 use super::fence::{self, write_block};
 use super::index_settings::{self, is_dynamic};
-use super::phases::{Work, failed, is_lasting};
+use super::phases::{Work, failed, is_refusal};
 use super::survey::{OldIndex, Survey, counterpart};
 use super::{analysis, creating, generations, peculiar};
 use crate::backing;
 use crate::push::target::{self, FENCE, Target};
 use crate::push::{self, PushRequest};
 use serde_json::{Map, Value};
-use tandem_common::Result;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
+use tandem_common::{ErrorClass, Result};
 use tandem_following::changes::Start;
 use tandem_state::migration::{FencedIndex, MigratedIndex};
 use tandem_state::streams::split_backing_name;
@@ -70,7 +70,7 @@ fn is_gone(work: &Work<'_>, index: &IndexMetadata) -> bool {
 #[tandem_common::boxed]
 async fn begin(work: &Work<'_>, name: &str, may_stay_blocked: bool) -> Result<()> {
     match push::begin(work.services, &work.context, name).await {
-        Err(error) if may_stay_blocked && is_lasting(&error) => {
+        Err(error) if may_stay_blocked && is_refusal(&error) => {
             let (_, shards) = push::status(work.services, &work.context, name).await?;
             if shards.iter().any(|shard| shard.pending > 0) { Err(error) } else { Ok(()) }
         }
@@ -83,7 +83,7 @@ async fn begin(work: &Work<'_>, name: &str, may_stay_blocked: bool) -> Result<()
 async fn require_unused(work: &Work<'_>, there: &OldIndex) -> Result<()> {
     match target::max_seq_nos(&work.connection, &there.name, &there.target.uuid).await {
         Ok(shards) if !shards.is_empty() && shards.values().all(|max_seq_no| *max_seq_no < 0) => Ok(()),
-        Err(error) if !is_lasting(&error) => Err(error),
+        Err(error) if !is_refusal(&error) => Err(error),
         _ => Err(failed(format!("the old cluster has another index of that name, or another history of it; {}", way_out(there)))),
     }
 }
@@ -137,7 +137,7 @@ async fn create_with_settings(work: &mut Work<'_>, index: &IndexMetadata) -> Res
     for mut settings in [all, fixed] {
         settings.extend(write_block());
         match Target::create(&work.connection, &index.name, index, settings).await {
-            Err(error) if error.status() == 400 => refusal = Some(error.to_string()),
+            Err(error) if error.class() == ErrorClass::Invalid => refusal = Some(error.to_string()),
             created => return created.map(drop),
         }
     }

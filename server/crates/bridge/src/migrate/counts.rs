@@ -4,7 +4,7 @@
 
 use super::cutover::for_each;
 use super::generations;
-use super::phases::{Work, failed, is_lasting};
+use super::phases::{Work, failed, is_refusal};
 use super::survey::{Survey, counterpart};
 use super::way_back::present;
 use crate::connection::exact_total;
@@ -13,7 +13,7 @@ use crate::push::{self, CountDocuments};
 use crate::{Connection, Method};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::{Error, Result, feature_level, planted};
+use tandem_common::{Error, ErrorClass, Result, feature_level, planted};
 use tandem_following::changes::ask_primaries;
 use tandem_state::IndexState;
 
@@ -109,7 +109,7 @@ async fn count_all(connection: &Connection, names: &BTreeSet<String>) -> Result<
             return Err(incomplete(&list));
         }
         match search(connection, &list, Some(&body)).await {
-            Err(error) if is_lasting(&error) => is_refused = true,
+            Err(error) if is_refusal(&error) => is_refused = true,
             found => {
                 let found = found?;
                 let buckets = found["aggregations"]["indices"]["buckets"].as_array();
@@ -128,7 +128,7 @@ async fn search(connection: &Connection, list: &str, body: Option<&Value>) -> Re
     let (method, mut found) = (if body.is_some() { Method::POST } else { Method::GET }, Ok(Value::Null));
     for parameters in PARAMETERS {
         found = connection.json(method.clone(), &format!("/{list}/_search?size=0&track_total_hits=true{parameters}"), body).await;
-        if !found.as_ref().is_err_and(|error| error.status() == 400) {
+        if !found.as_ref().is_err_and(|error| error.class() == ErrorClass::Invalid) {
             break;
         }
     }

@@ -5,7 +5,7 @@
 //! created here, and a field that they add cannot be taken back.
 
 use super::closed;
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::{Survey, counterpart};
 use crate::Method;
 use serde_json::Value;
@@ -65,7 +65,7 @@ pub(super) async fn let_templates_rule(work: &Work<'_>) -> Result<()> {
 async fn send_template(work: &Work<'_>, method: Method, body: Option<&Value>) -> Result<()> {
     let path = format!("/_index_template/{FENCE_RECORD}{}", work.migration.started_millis);
     match work.connection.json(method, &path, body).await {
-        Err(error) if !is_lasting(&error) => Err(error),
+        Err(error) if !is_refusal(&error) => Err(error),
         _ => Ok(()),
     }
 }

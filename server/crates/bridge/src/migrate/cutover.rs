@@ -4,7 +4,7 @@
 
 use super::fence::{self, write_block};
 use super::last_writes::{self, Marks};
-use super::phases::{Attempt, Work, failed, is_lasting};
+use super::phases::{Attempt, Work, failed, is_refusal};
 use super::step::Step;
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
 use super::{deferred_settings, definition_sync, following, index_settings, inventory, peculiar, unreadable, way_back};
@@ -335,14 +335,14 @@ pub(super) async fn start_push(work: &mut Work<'_>, waited: Duration) -> Result<
 #[tandem_common::boxed]
 async fn begin_pushes(work: &Work<'_>, names: Vec<String>, updates: Vec<Update>) -> Result<()> {
     let has_settings = match survey::put_settings(&work.connection, updates).await {
-        Err(error) if !is_lasting(&error) => return Err(error),
+        Err(error) if !is_refusal(&error) => return Err(error),
         stored => stored.is_ok(),
     };
     let begun = for_each(names, |name| async move {
         if has_settings {
             return push::release(work.services, &work.context, &name).await;
         }
-        push::begin(work.services, &work.context, &name).await.or_else(|error| if is_lasting(&error) { Ok(()) } else { Err(error) })
+        push::begin(work.services, &work.context, &name).await.or_else(|error| if is_refusal(&error) { Ok(()) } else { Err(error) })
     });
     begun.await.map(drop)
 }

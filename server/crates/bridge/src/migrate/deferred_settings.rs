@@ -1,6 +1,6 @@
 //! The settings that a follower does not copy, and that an index therefore gets at the cut-over.
 
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use crate::translate::{Note, Verdict};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ pub(super) async fn apply(work: &Work<'_>) -> Result<()> {
         match work.services.cluster.submit(&work.context, Command::UpdateIndexSettings(update)).await {
             Ok(_) => {}
             // The promotion cannot be called off, so a refusal must not hold it up.
-            Err(error) if is_lasting(&error) => log::warn!(setting = key, %error, "setting dropped at the cut-over"),
+            Err(error) if is_refusal(&error) => log::warn!(setting = key, %error, "setting dropped at the cut-over"),
             Err(error) => return Err(error),
         }
     }

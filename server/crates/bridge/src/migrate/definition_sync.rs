@@ -5,7 +5,7 @@
 
 use super::definitions::{self, Found};
 use super::kept::is_stored;
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::plan::Item;
 use super::step::Step;
 use super::survey::Survey;
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::admin::{scripts, search_pipelines, template_json, templates};
 use tandem_action::{Services, ingest};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, ErrorClass, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_mapping::TIMESTAMP_FIELD;
 use tandem_state::command::TemplateKind;
@@ -132,8 +132,8 @@ pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<Stri
         let stored = if is_stored(&here, item) { Ok(()) } else { definitions::put(services, context, item, None).await };
         match stored {
             Ok(()) => migration.ledger.copied.extend([(item.kind.to_owned(), item.name.clone())]),
-            Err(error) if is_lasting(&error) && migration.skips(&item.subject()) => {}
-            Err(error) if is_lasting(&error) => problems.push(format!("{} [{}]: {error}", item.kind, item.name)),
+            Err(error) if is_refusal(&error) && migration.skips(&item.subject()) => {}
+            Err(error) if is_refusal(&error) => problems.push(format!("{} [{}]: {error}", item.kind, item.name)),
             Err(error) => return Err(error),
         }
     }
@@ -311,8 +311,8 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     for change in changes {
         let method = if change.body.is_some() { Method::PUT } else { Method::DELETE };
         match work.connection.json(method, &change.path, change.body.as_ref()).await {
-            Err(error) if !is_lasting(&error) => return Err(error),
-            Err(error) if change.body.is_some() || error.status() != 404 => {
+            Err(error) if !is_refusal(&error) => return Err(error),
+            Err(error) if change.body.is_some() || error.class() != ErrorClass::NotFound => {
                 refused.insert(change.subject(), error.to_string());
                 withdraw_intent(&mut work.migration.ledger, &before, change);
             }

@@ -12,7 +12,7 @@ use tandem_action::admin::{template_body, templates};
 use tandem_common::script::StoredScripts;
 use tandem_common::security::User;
 use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
-use tandem_common::{Context, Result, Settings, budget};
+use tandem_common::{Context, ErrorClass, Result, Settings, budget};
 use tandem_following::CcrServices;
 use tandem_following::definitions::{self, script_of};
 use tandem_ingest::search::SearchPipeline;
@@ -95,13 +95,13 @@ pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> boo
             Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
             // Amazon's service answers 401 for an API that it lacks. ILM policies are not moved, so no right to read them is needed.
             Err(error)
-                if (error.status() == 401 && in_use::may_lack(version, Kind::named(kind)))
-                    || (error.status() == 403 && kind == ILM_POLICY) => {}
-            Err(error) if matches!(error.status(), 401 | 403) => {
+                if (error.class() == ErrorClass::Unauthenticated && in_use::may_lack(version, Kind::named(kind)))
+                    || (error.class() == ErrorClass::Forbidden && kind == ILM_POLICY) => {}
+            Err(error) if matches!(error.class(), ErrorClass::Unauthenticated | ErrorClass::Forbidden) => {
                 refused.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null));
             }
             // There are none, or the server does not have the kind.
-            Err(error) if matches!(error.status(), 400 | 404 | 405) => {}
+            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::NotFound | ErrorClass::Unsupported) => {}
             Err(error) => return Err(error),
         }
     }

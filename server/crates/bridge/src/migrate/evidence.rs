@@ -2,7 +2,7 @@
 
 use super::cutover::{self, for_each};
 use super::inventory;
-use super::phases::{Attempt, Work, failed, is_lasting};
+use super::phases::{Attempt, Work, failed, is_refusal};
 use super::plan::Item;
 use crate::follower::{self, Depth};
 use parking_lot::Mutex;
@@ -34,7 +34,7 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     let (failing, alias, began) = (&work.services.memory::<Failing>().0, work.connection.alias(), work.migration.since_millis);
     let earlier = failing.lock().remove(alias);
     let error = match attempted {
-        Err(error) if !is_lasting(&error) => error,
+        Err(error) if !is_refusal(&error) => error,
         other => return other,
     };
     let since = earlier.filter(|(cutover, _)| *cutover == began).map_or_else(clock::now, |(_, since)| since);

@@ -6,14 +6,14 @@
 //! The record is stored before anything that it describes is changed. `action.auto_create_index` does not stop a request that creates an
 //! index by name, so such an index is blocked when it is noticed.
 
-use super::phases::{Work, failed, is_lasting};
+use super::phases::{Work, failed, is_refusal};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
 use super::{fenced_indices, fenced_names, waves, way_back};
 use crate::Method;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
-use tandem_common::Result;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
+use tandem_common::{ErrorClass, Result};
 use tandem_state::ClusterState;
 use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, Migration, Phase};
 use tandem_state::name_fence::{self, Selections};
@@ -32,7 +32,7 @@ pub(super) fn write_block() -> Map<String, Value> {
 pub(super) async fn read(work: &Work<'_>, started_millis: i64) -> Result<Option<FenceRecord>> {
     match work.connection.fetch(&path(started_millis)).await {
         Ok(answer) => Ok(answer.as_object().and_then(|pipelines| pipelines.values().next()).and_then(FenceRecord::from_pipeline)),
-        Err(error) if error.status() == 404 => Ok(None),
+        Err(error) if error.class() == ErrorClass::NotFound => Ok(None),
         Err(error) => Err(error),
     }
 }
@@ -40,7 +40,7 @@ pub(super) async fn read(work: &Work<'_>, started_millis: i64) -> Result<Option<
 /// A user who may not read the record has not stored one either.
 #[tandem_common::boxed]
 async fn read_if_allowed(work: &Work<'_>, started_millis: i64) -> Result<Option<FenceRecord>> {
-    read(work, started_millis).await.or_else(|error| if is_lasting(&error) { Ok(None) } else { Err(error) })
+    read(work, started_millis).await.or_else(|error| if is_refusal(&error) { Ok(None) } else { Err(error) })
 }
 
 /// Whether a person or a rollback has lifted the fence, so that the old cluster takes writes.
@@ -77,7 +77,7 @@ pub(super) async fn raise(work: &mut Work<'_>, old: &Survey) -> Result<Vec<Strin
     let advice = "this cluster lacks its documents, so reindex them here, and delete it there";
     problems.extend(strays.iter().map(|there| format!("[{}] was created in the old cluster after the cut-over; {advice}", there.name)));
     match try_raise(work, old, &strays).await {
-        Err(error) if is_lasting(&error) => problems.push(format!("the fence of the old cluster is not complete: {error}")),
+        Err(error) if is_refusal(&error) => problems.push(format!("the fence of the old cluster is not complete: {error}")),
         raised => problems.extend(raised?),
     }
     Ok(problems)
@@ -137,7 +137,7 @@ async fn keep_with_waves(work: &Work<'_>, settings: Result<Value>, mut wanted: S
     }
     let settings = match settings {
         // Following needs no right to read them.
-        Err(error) if is_lasting(&error) && wanted.is_empty() => return Ok(problems),
+        Err(error) if is_refusal(&error) && wanted.is_empty() => return Ok(problems),
         settings => settings?,
     };
     problems.extend(fenced_names::keep(work, settings, &wanted).await?);
@@ -149,7 +149,7 @@ async fn keep_with_waves(work: &Work<'_>, settings: Result<Value>, mut wanted: S
 #[tandem_common::boxed]
 pub(super) async fn mark_lifted(work: &Work<'_>) -> Result<()> {
     let record = match read(work, work.migration.started_millis).await {
-        Err(error) if is_lasting(&error) => return Ok(()),
+        Err(error) if is_refusal(&error) => return Ok(()),
         record => record?.unwrap_or_default(),
     };
     if record.is_lifted {
@@ -161,7 +161,7 @@ pub(super) async fn mark_lifted(work: &Work<'_>) -> Result<()> {
 #[tandem_common::boxed]
 async fn store_if_allowed(work: &Work<'_>, record: &FenceRecord) -> Result<()> {
     match work.connection.json(Method::PUT, &path(work.migration.started_millis), Some(&record.to_pipeline())).await {
-        Err(error) if !is_lasting(&error) => Err(error),
+        Err(error) if !is_refusal(&error) => Err(error),
         _ => Ok(()),
     }
 }
@@ -218,7 +218,7 @@ pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
     super::creating::let_templates_rule(work).await?;
     match connection.fetch(name_fence::PATH).await {
         // A user who may not read the settings has not changed them either.
-        Err(error) if is_lasting(&error) && !record.as_ref().is_some_and(|record| record.fences_names) => {}
+        Err(error) if is_refusal(&error) && !record.as_ref().is_some_and(|record| record.fences_names) => {}
         settings => {
             _ = fenced_names::change(work, settings?, |settings| name_fence::lifting(settings, &[migration.started_millis])).await?;
         }
@@ -228,7 +228,7 @@ pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
     }
     // A record that stays describes the settings as they are.
     match connection.json(Method::DELETE, &path(migration.started_millis), None).await {
-        Err(error) if !is_lasting(&error) => Err(error),
+        Err(error) if !is_refusal(&error) => Err(error),
         _ => Ok(()),
     }
 }

@@ -3,7 +3,7 @@
 //! Rules that no migration of this cluster wants may be another cluster's. So they are removed only if their record says that they are over.
 
 use super::fence;
-use super::phases::{Work, failed, is_lasting};
+use super::phases::{Work, failed, is_refusal};
 use super::survey::is_name_pattern;
 use crate::Method;
 use serde_json::Value;
@@ -52,7 +52,7 @@ pub(super) async fn keep(work: &Work<'_>, mut settings: Value, wanted: &Selectio
             Ok(None) if !is_wave && !migration.phase.leads_here() => {
                 problems.push(format!("{rules} have no record; unless another cluster takes the writes to their names, remove them"));
             }
-            Err(error) if is_own || !is_lasting(&error) => return Err(error),
+            Err(error) if is_own || !is_refusal(&error) => return Err(error),
             _ => {}
         }
     }

@@ -3,7 +3,7 @@
 //! A stream takes new documents only into its write index, and a delete goes to the namesake of the index that had the document. So the
 //! old stream is rolled over only when its write index has all its documents. A rollback does not rely on that, and counts.
 
-use super::phases::{Work, failed, is_lasting};
+use super::phases::{Work, failed, is_refusal};
 use crate::push::{self, ShardPush, target};
 use crate::{Method, encode};
 use std::time::Duration;
@@ -40,7 +40,7 @@ pub(super) async fn create(work: &Work<'_>, stream: &str, name: &str) -> Result<
             }
             None => return Err(failed(format!("[{stream}] is an alias in the old cluster; remove it there"))),
         },
-        Err(error) if !is_lasting(&error) => return Err(error),
+        Err(error) if !is_refusal(&error) => return Err(error),
         Err(_) => connection.json(Method::PUT, &format!("/_data_stream/{path}"), None).await.map(|_| 1)?,
     };
     for generation in current..wanted {

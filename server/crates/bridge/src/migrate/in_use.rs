@@ -6,7 +6,7 @@ use crate::{Connection, Method};
 use Answer::{Counter, Hits, Keys, List};
 use Offered::{Elasticsearch, Everywhere, OpenDistro, OpenSearch};
 use serde_json::Value;
-use tandem_common::join_in_batches;
+use tandem_common::{ErrorClass, join_in_batches};
 use tandem_state::definitions::Kind;
 
 /// How many requests are sent at once.
@@ -119,7 +119,14 @@ async fn ask(connection: &Connection, kind: &'static str, path: String, shape: A
             (count > 0).then(|| LeftBehind { kind, count: Some(count), names, advice: advice.to_owned() })
         }
         // There are none, or the server lacks the API. Amazon's service says so with 401.
-        Err(error) if matches!(error.status(), 400 | 401 | 404 | 405) => None,
+        Err(error)
+            if matches!(
+                error.class(),
+                ErrorClass::Invalid | ErrorClass::Unauthenticated | ErrorClass::NotFound | ErrorClass::Unsupported
+            ) =>
+        {
+            None
+        }
         Err(error) => Some(LeftBehind::unlisted(kind, &error)),
     }
 }

@@ -1,7 +1,7 @@
 //! Gives the old indices the settings that the indices here get after the cut-over.
 
 use super::peculiar::was_read_only;
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::{self, OldIndex, Survey, counterpart};
 use super::way_back::present;
 use super::{analysis, deferred_settings};
@@ -135,7 +135,7 @@ pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
             let update = there.lacking(&Map::from_iter([(key, value)]));
             match survey::put_settings(connection, vec![update]).await {
                 Ok(()) => _ = migration.ledger.refused.remove(&subject),
-                Err(error) if is_lasting(&error) => _ = migration.ledger.refused.insert(subject, error.to_string()),
+                Err(error) if is_refusal(&error) => _ = migration.ledger.refused.insert(subject, error.to_string()),
                 Err(error) => return Err(error),
             }
         }

@@ -7,7 +7,7 @@ use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::{Result, blocking};
+use tandem_common::{ErrorClass, Result, blocking};
 use tandem_following::CcrServices;
 use tandem_state::migration::selects_index;
 use tandem_state::streams::split_backing_name;
@@ -163,7 +163,12 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
 /// Makes a request that following needs. A refusal, such as for a missing right, becomes a note.
 async fn ask(connection: &Connection, target: &str, subject: &str, notes: &mut Vec<Note>) -> Result<Value> {
     match connection.fetch(target).await {
-        Err(error) if matches!(error.status(), 400..=404) => {
+        Err(error)
+            if matches!(
+                error.class(),
+                ErrorClass::Invalid | ErrorClass::Unauthenticated | ErrorClass::Forbidden | ErrorClass::NotFound
+            ) =>
+        {
             notes.push(Note::refused(subject, &error));
             Ok(Value::Null)
         }

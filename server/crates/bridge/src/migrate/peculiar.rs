@@ -1,7 +1,7 @@
 //! Old indices with settings that change how they move: what the plan says of them, and what a cut-over does for them.
 
 use super::cutover::was_blocked;
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::{Survey, counterpart};
 use crate::follower::lists;
 use crate::push::has_not_begun;
@@ -76,7 +76,7 @@ pub(super) async fn replace_read_only(work: &Work<'_>, old: &Survey) -> Result<B
     for list in lists(&names) {
         let both = Value::from_iter([(BLOCKS_READ_ONLY.key, Value::Null), (BLOCKS_WRITE.key, Value::from("true"))]);
         match send_settings(&work.connection, &list, both).await {
-            Err(error) if is_lasting(&error) => {
+            Err(error) if is_refusal(&error) => {
                 names.clear();
                 send_settings(&work.connection, &list, Value::from_iter([(BLOCKS_READ_ONLY.key, Value::Null)])).await?;
             }

@@ -7,8 +7,8 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::workflow::{self, ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
-use tandem_common::{Action, Context, Error, Result, Subject, feature_level, log};
+use tandem_action::workflow::{self, ATTEMPT_LIMIT, OnError, Position, Progress, Timeout, Workflow};
+use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Result, Subject, feature_level, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::definitions::Definitions;
@@ -86,8 +86,8 @@ impl Workflow for Migrations {
         attempt_phase(&self.0, alias, migration, waited)
     }
 
-    fn gives_up(migration: &Migration, error: &Error) -> bool {
-        retreat(migration.phase).is_some() && is_lasting(error)
+    fn on_error(migration: &Migration, error: &Error) -> OnError {
+        decide_on_error(migration.phase, error)
     }
 
     fn commit<'a>(&'a self, alias: &'a str, migration: Migration, progress: Progress<Phase>) -> BoxFuture<'a, Result<()>> {
@@ -95,9 +95,9 @@ impl Workflow for Migrations {
         let next = match progress {
             Progress::Advance(next) => entering(&migration, next),
             Progress::Wait(detail) => Migration { detail: (!detail.is_empty()).then_some(detail), ..migration },
-            Progress::Retreat(error) => {
-                log::info!(alias, ?phase, %error, "a migration gives a phase up");
-                Migration { failure: Some(error.to_string()), ..entering(&migration, retreat(phase).unwrap_or(phase)) }
+            Progress::Retreat(cause) => {
+                log::info!(alias, ?phase, error = %cause, "a migration gives a phase up");
+                Migration { failure: Some(cause.to_string()), ..entering(&migration, retreat(phase).unwrap_or(phase)) }
             }
         };
         Box::pin(async move { store(&self.0, &Context::background(ACTION), alias, Some(revision), Some(next)).await })
@@ -172,10 +172,39 @@ fn retreat(phase: Phase) -> Option<Phase> {
 
 /// The error of a step that trying again cannot mend.
 pub(super) fn failed(reason: String) -> Error {
-    Error::named("migration_exception", 400, reason)
+    ErrorKind::MigrationFailed.because(reason)
 }
 
-/// Whether trying again cannot mend an error.
-pub(super) fn is_lasting(error: &Error) -> bool {
-    matches!(error.status(), 400..=405)
+/// Whether a retry cannot help. Unlike [`Error::is_permanent`], this excludes a conflict, which the next attempt reads anew, and a request
+/// that is too large.
+pub(super) fn is_refusal(error: &Error) -> bool {
+    matches!(
+        error.class(),
+        ErrorClass::Invalid | ErrorClass::Unauthenticated | ErrorClass::Forbidden | ErrorClass::NotFound | ErrorClass::Unsupported
+    )
+}
+
+/// Only a phase that can be undone is aborted. Pure.
+fn decide_on_error(phase: Phase, error: &Error) -> OnError {
+    if retreat(phase).is_some() && is_refusal(error) { OnError::Abort } else { OnError::Retry }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_aborts_only_a_phase_that_can_be_undone() {
+        let answered = |status| Error::named("status_exception", status, "");
+        for (phase, error, expected) in [
+            (Phase::Draining, failed(String::new()), OnError::Abort),
+            (Phase::StoppingWrites, answered(403), OnError::Abort),
+            (Phase::Draining, answered(409), OnError::Retry),
+            (Phase::Draining, answered(429), OnError::Retry),
+            (Phase::Draining, Error::unreachable(""), OnError::Retry),
+            (Phase::Promoting, failed(String::new()), OnError::Retry),
+        ] {
+            assert_eq!(decide_on_error(phase, &error), expected, "{phase:?} {error:?}");
+        }
+    }
 }

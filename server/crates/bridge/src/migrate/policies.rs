@@ -3,14 +3,14 @@
 //! A policy would act on a fenced index too. So it is sent only by a rollback, and an index gets it only once the old cluster is open.
 
 use super::definitions::POLICY;
-use super::phases::{Work, failed, is_lasting};
+use super::phases::{Work, failed, is_refusal};
 use super::way_back::present;
 use crate::follower::lists;
 use crate::{Connection, Method, encode};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tandem_common::{Error, Result, poll_until};
+use tandem_common::{Error, ErrorClass, Result, poll_until};
 use tandem_following::drain::Drain;
 use tandem_state::migration::{Ledger, Migration, selects};
 use tandem_state::{ClusterState, IndexMetadata};
@@ -77,7 +77,7 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     for (id, policy) in changes(&work.services.cluster.state(), work.migration) {
         match send_undoably(work, &id, &policy).await {
             Ok(()) => note_digest(&mut work.migration.ledger, &id, Some(digest(&policy))),
-            Err(error) if is_lasting(&error) => _ = refused.insert(format!("{POLICY} [{id}]"), error.to_string()),
+            Err(error) if is_refusal(&error) => _ = refused.insert(format!("{POLICY} [{id}]"), error.to_string()),
             Err(error) => return Err(error),
         }
     }
@@ -91,7 +91,7 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
 async fn send_undoably(work: &mut Work<'_>, id: &str, policy: &Value) -> Result<()> {
     let theirs = match work.connection.fetch(&format!("{API}/policies/{}", encode(id))).await {
         Ok(found) => found["policy"].clone(),
-        Err(error) if error.status() == 404 => Value::Null,
+        Err(error) if error.class() == ErrorClass::NotFound => Value::Null,
         Err(error) => return Err(error),
     };
     if !theirs.is_null() && !is_shared(work.migration, id) {
@@ -104,7 +104,7 @@ async fn send_undoably(work: &mut Work<'_>, id: &str, policy: &Value) -> Result<
     note_digest(ledger, id, Some(String::new()));
     work.commit_now().await?;
     let sent = send_one(&work.connection, id, policy).await;
-    if sent.as_ref().is_err_and(is_lasting) {
+    if sent.as_ref().is_err_and(is_refusal) {
         note_digest(&mut work.migration.ledger, id, noted);
     }
     sent
@@ -117,7 +117,7 @@ pub(super) async fn take_back(work: &mut Work<'_>) -> Result<()> {
         // Until the answer has come, it is not known which of the two the old cluster has.
         note_digest(&mut work.migration.ledger, &id, Some(String::new()));
         match send_one(&work.connection, &id, &theirs).await {
-            Err(error) if is_lasting(&error) => continue,
+            Err(error) if is_refusal(&error) => continue,
             sent => sent?,
         }
         note_digest(&mut work.migration.ledger, &id, noted);
@@ -132,7 +132,7 @@ async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<(
     match connection.fetch(&path).await {
         Ok(_) if policy.is_null() => return connection.json(Method::DELETE, &path, None).await.map(drop),
         Ok(found) => path = format!("{path}?if_seq_no={}&if_primary_term={}", found["_seq_no"], found["_primary_term"]),
-        Err(error) if error.status() != 404 => return Err(error),
+        Err(error) if error.class() != ErrorClass::NotFound => return Err(error),
         Err(_) if policy.is_null() => return Ok(()),
         Err(_) => {}
     }
@@ -159,7 +159,7 @@ pub(super) async fn attach(work: &mut Work<'_>) {
     let (connection, time) = (&work.connection, Drain::within(ATTACH_LIMIT));
     for (policy, names) in wanted {
         let attempt = || replace(connection, &names, policy.as_deref());
-        let outcome = poll_until(ATTACH_PAUSE, time.left(), attempt, |seen| seen.as_ref().err().is_none_or(is_lasting)).await;
+        let outcome = poll_until(ATTACH_PAUSE, time.left(), attempt, |seen| seen.as_ref().err().is_none_or(is_refusal)).await;
         let subject = format!("the policy of [{}]", Vec::from_iter(names).join(", "));
         match outcome {
             Ok(()) => work.migration.ledger.refused.remove(&subject),

@@ -4,7 +4,7 @@
 //! The one in the way first gets the next priority that is free. If that is all that happens, the next attempt finds the way clear.
 
 use super::definitions::{self, INDEX_TEMPLATE};
-use super::phases::is_lasting;
+use super::phases::is_refusal;
 use super::plan::Item;
 use crate::translate::Verdict;
 use crate::{Connection, Method, encode};
@@ -72,7 +72,7 @@ pub(super) async fn make_way_there(connection: &Connection, wanted: &BTreeMap<St
     let wanted: Bodies<'_> = wanted.iter().map(|(name, body)| (name.as_str(), body)).collect();
     for (name, body) in stepping_aside(&present, &wanted) {
         match connection.json(Method::PUT, &format!("/_index_template/{}", encode(&name)), Some(&body)).await {
-            Err(error) if !is_lasting(&error) => return Err(error),
+            Err(error) if !is_refusal(&error) => return Err(error),
             _ => {}
         }
     }

@@ -7,7 +7,7 @@ use super::survey::{Survey, counterpart, names_there};
 use super::way_back::selected;
 use crate::encode;
 use serde_json::Value;
-use tandem_common::Result;
+use tandem_common::{ErrorClass, Result};
 
 /// Fails if there is one.
 #[tandem_common::boxed]
@@ -28,7 +28,7 @@ pub(super) async fn refuse(work: &Work<'_>, old: &Survey) -> Result<()> {
                 continue;
             }
             let answer = work.connection.fetch(&format!("/_alias/{}", encode(alias))).await;
-            let answer = answer.or_else(|error| if error.status() == 404 { Ok(Value::Null) } else { Err(error) })?;
+            let answer = answer.or_else(|error| if error.class() == ErrorClass::NotFound { Ok(Value::Null) } else { Err(error) })?;
             for (name, found) in answer.as_object().into_iter().flatten().filter(|(name, _)| !inside.contains(*name)) {
                 let Some(theirs) = found["aliases"].get(alias) else { continue };
                 let is_rival = if is_marked { theirs["is_write_index"] == true } else { is_new(name.as_str()) };

@@ -6,7 +6,7 @@
 use super::blocks::{self, is_blocked};
 use super::cutover::{for_each, was_blocked};
 use super::fence::{self, write_block};
-use super::phases::{Attempt, Work, failed, is_lasting};
+use super::phases::{Attempt, Work, failed, is_refusal};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
@@ -226,7 +226,7 @@ async fn send_mappings(work: &mut Work<'_>, state: &ClusterState, names: &[Strin
         let index = state.index(&name)?;
         let found = state.pushes.get(&index.uuid).ok_or_else(|| failed(format!("[{name}] has no push")))?;
         match push::mapping::send_all(connection, found, &index.mapping).await {
-            Err(error) if !is_lasting(&error) => Err(error),
+            Err(error) if !is_refusal(&error) => Err(error),
             sent => Ok((format!("the mapping of [{name}]"), sent.err())),
         }
     });

@@ -3,7 +3,7 @@
 //!
 //! The old cluster cannot rename an index, and has no undo. So the index is cloned, and gives way only when the clone has its documents.
 
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::{self, OldIndex, Survey, counterpart};
 use super::way_back::{CLOSING, alias_action, blocked, require_acknowledged, selected};
 use super::{closed, deleted};
@@ -111,7 +111,7 @@ pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<
         }
         match move_to_clone(work, &name, there).await {
             Ok(()) => _ = old.remove(&name),
-            Err(error) if is_lasting(&error) => {
+            Err(error) if is_refusal(&error) => {
                 let reason = format!("the former index [{name}] keeps its name in the old cluster; delete it there: {error}");
                 obstacles.insert(name, reason);
             }
@@ -147,7 +147,7 @@ async fn make_clone(connection: &Connection, source: &str, clone: &str) -> Resul
     let hidden = connection.version().await?.has_hidden_indices().then(|| (INDEX_HIDDEN.key.to_owned(), Value::Bool(true)));
     let body = Value::from_iter([("settings", Value::Object(Map::from_iter(hidden)))]);
     if let Err(error) = connection.json(Method::PUT, &format!("/{source}/_clone/{clone}"), Some(&body)).await
-        && (!is_lasting(&error) || connection.fetch(&format!("/{clone}/_settings")).await.is_err())
+        && (!is_refusal(&error) || connection.fetch(&format!("/{clone}/_settings")).await.is_err())
     {
         return Err(error);
     }

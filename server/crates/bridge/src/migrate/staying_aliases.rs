@@ -2,7 +2,7 @@
 //!
 //! A cut-over neither moves nor blocks such an index, so both clusters would take the writes to its alias.
 
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, is_refusal};
 use super::survey::{OldIndex, Survey};
 use crate::follower::lists;
 use std::collections::BTreeSet;
@@ -59,7 +59,7 @@ async fn outside(work: &Work<'_>, old: &Survey, names: &BTreeSet<String>) -> Res
 async fn left_behind(work: &Work<'_>, old: &Survey, left: &BTreeSet<String>) -> Result<Vec<String>> {
     let skip = "a start that skips what is refused leaves it behind";
     let found = match outside(work, old, left).await {
-        Err(error) if is_lasting(&error) => {
+        Err(error) if is_refusal(&error) => {
             return Ok(vec![format!("an alias has left the migration, and the old cluster does not say where to: {error}; {skip}")]);
         }
         found => found?,
@@ -79,7 +79,7 @@ async fn left_behind(work: &Work<'_>, old: &Survey, left: &BTreeSet<String>) -> 
 /// Looks for the write indices of aliases that move. A user who may not see the indices outside is told of none.
 #[tandem_common::boxed]
 async fn written_outside(work: &Work<'_>, old: &Survey, aliases: &BTreeSet<String>) -> Result<Vec<String>> {
-    let mut found = outside(work, old, aliases).await.or_else(|error| if is_lasting(&error) { Ok(Vec::new()) } else { Err(error) })?;
+    let mut found = outside(work, old, aliases).await.or_else(|error| if is_refusal(&error) { Ok(Vec::new()) } else { Err(error) })?;
     // The cut-over names the skipped ones itself.
     found.retain(|there| !there.target.is_blocked() && old.values().all(|known| known.name != there.name));
     let mut problems = Vec::new();

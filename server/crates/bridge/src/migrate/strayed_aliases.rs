@@ -7,7 +7,7 @@ use super::survey::{Survey, counterpart};
 use super::way_back::selected;
 use crate::encode;
 use std::collections::BTreeSet;
-use tandem_common::Result;
+use tandem_common::{ErrorClass, Result};
 use tandem_state::ClusterState;
 use tandem_state::migration::Migration;
 
@@ -55,7 +55,8 @@ pub(super) async fn find(work: &Work<'_>) -> Result<Vec<String>> {
     let (holders, mut obstacles) = (holders(&work.services.cluster.state(), work.migration), Vec::new());
     for (alias, index, is_write_index) in holders {
         let answer = work.connection.fetch(&format!("/_alias/{}", encode(&alias))).await;
-        let answer = answer.or_else(|error| if error.status() == 404 { Ok(serde_json::Value::Null) } else { Err(error) })?;
+        let answer =
+            answer.or_else(|error| if error.class() == ErrorClass::NotFound { Ok(serde_json::Value::Null) } else { Err(error) })?;
         if answer[&index]["aliases"].get(&alias).is_none_or(|there| there["is_write_index"].as_bool() != is_write_index) {
             obstacles.push(format!(
                 "the alias [{alias}] cannot go back: it leads to [{index}], which is not part of the migration; reindex or clone that to a \

@@ -7,7 +7,7 @@ use super::cutover::for_each;
 use super::deleted::{forget_changes, forget_gone, note_versions};
 use super::fence::{self, write_block};
 use super::inventory::is_followed;
-use super::phases::{Attempt, Work, is_lasting};
+use super::phases::{Attempt, Work, is_refusal};
 use super::restored_there::{shut_out, was_restored};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
 use super::{closed, counterparts, creating, definition_sync, index_settings, only_blocked, peculiar, set_aside, strayed_aliases, waves};
@@ -119,7 +119,7 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
         }
         match counterparts::keep_pushed(work, old, &index).await {
             Ok(has_put) => has_changed |= has_put,
-            Err(error) if is_lasting(&error) => obstacles.push(format!("[{}] cannot go back: {error}", index.name)),
+            Err(error) if is_refusal(&error) => obstacles.push(format!("[{}] cannot go back: {error}", index.name)),
             Err(error) => {
                 failure = Some(error);
                 break;
@@ -180,7 +180,7 @@ pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bo
 async fn send_fields(work: &Work<'_>, index: &IndexMetadata) -> Result<()> {
     let Some(found) = work.services.cluster.state().pushes.get(&index.uuid).cloned() else { return Ok(()) };
     let sent = push::mapping::send_new_fields(&work.connection, &found, &index.mapping).await;
-    sent.or_else(|error| if is_lasting(&error) { Ok(()) } else { Err(error) })
+    sent.or_else(|error| if is_refusal(&error) { Ok(()) } else { Err(error) })
 }
 
 /// Whether the push of an index is still sending the documents that it began with.

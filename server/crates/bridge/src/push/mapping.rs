@@ -8,7 +8,7 @@ use super::leniency;
 use super::target::{FENCE, Target, refused, stops_other_writers};
 use crate::{Connection, Method, encode, translate};
 use serde_json::{Map, Value, json};
-use tandem_common::{Error, Result, Settings, log};
+use tandem_common::{Error, ErrorClass, Result, Settings, log};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_state::push::Push;
 
@@ -42,7 +42,7 @@ pub(super) async fn send_fields(connection: &Connection, push: &Push, mapping: &
     }
     match put(connection, push, &push.target, &update_for(&target, Value::Object(update))).await {
         // No document may need it, and one that does is refused.
-        Err(error) if error.status() == 400 => {
+        Err(error) if error.class() == ErrorClass::Invalid => {
             log::warn!(index = push.target, alias = push.alias, %error, "the target of a push keeps a stricter mapping");
             Ok(())
         }
@@ -125,7 +125,7 @@ async fn put_fields(connection: &Connection, push: &Push, here: &Value, target: 
     if let Some(stream) = &push.target_stream {
         match put(connection, push, stream, &update).await {
             // Another generation may have the field with another type, or lack its analyzer.
-            Err(error) if error.status() == 400 => {}
+            Err(error) if error.class() == ErrorClass::Invalid => {}
             sent => return sent.map(|()| true),
         }
     }

@@ -8,6 +8,7 @@ pub(super) mod leniency;
 pub(super) mod mapping;
 pub(super) mod other_writers;
 mod overview;
+mod pause;
 pub(super) mod target;
 mod task;
 
@@ -17,12 +18,13 @@ pub(crate) use task::start;
 
 use super::Connection;
 use parking_lot::Mutex;
+use pause::PushPause;
 use serde::{Deserialize, Serialize};
 use serde_json::Map;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Context, Error, IndexUuid, Result, log};
+use tandem_common::{Context, Error, ErrorClass, IndexUuid, Result, log};
 use tandem_following::CcrServices;
 use tandem_following::changes::{self, BeginFeed, EndFeed, PUSH_LEASE as LEASE, Start, ask_primaries, shard};
 use tandem_indices::ShardKey;
@@ -34,10 +36,6 @@ use target::Target;
 
 /// The cluster permission to write to another cluster, which happens with the node's credentials.
 const WRITE_THERE: &str = "cluster:admin/plugins/replication/push";
-/// The reason of a push that is put and has not begun.
-const NOT_BEGUN: &str = "it waits for the promotion of the index";
-/// The reason of a push that a person has paused.
-const BY_USER: &str = "User initiated";
 
 /// Why the tasks of this node are retrying.
 #[derive(Default)]
@@ -205,7 +203,7 @@ async fn prepare(
         ask_primaries(services, context, &index, |uuid, number| BeginFeed(uuid, number, request.start, Some(LEASE.to_owned()))).await?;
     let push = Push {
         epoch: 0,
-        paused: Some(NOT_BEGUN.to_owned()),
+        paused: Some(PushPause::NotBegun.reason().to_owned()),
         alias: request.alias.clone(),
         target: request.target.clone(),
         target_uuid: target.uuid,
@@ -281,7 +279,7 @@ async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, m
     let mut stored = target::put_settings(&connection, &push.target, &push.settings).await;
     // A cluster may limit its shards, or prescribe the number of replicas. That must not close the way back.
     if let Err(error) = &stored
-        && error.status() == 400
+        && error.class() == ErrorClass::Invalid
         && stops_other_writers(&push)
     {
         log::warn!(index = push.target, alias = push.alias, %error, "the deletes and updates of old writers are not stopped");
@@ -295,12 +293,12 @@ async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, m
 
 /// Whether a push is put and waits for [`begin`].
 pub(super) fn has_not_begun(push: &Push) -> bool {
-    push.paused.as_deref() == Some(NOT_BEGUN)
+    PushPause::stored_in(push) == Some(PushPause::NotBegun)
 }
 
 /// Whether a push was paused by [`pause`].
 pub(super) fn is_paused_by_user(push: &Push) -> bool {
-    push.paused.as_deref() == Some(BY_USER)
+    PushPause::stored_in(push) == Some(PushPause::Requested)
 }
 
 /// Pauses a push. Its operations stay retained.
@@ -313,7 +311,14 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str) -> Re
     if push.paused.is_some() {
         return Err(Error::AlreadyExists { reason: format!("the push of [{}] is already paused", index.name) });
     }
-    change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: Some(BY_USER.into()), ..Push::clone(&push) })).await
+    change(
+        services,
+        context,
+        &index.uuid,
+        Some(push.epoch),
+        Some(Push { paused: Some(PushPause::Requested.reason().into()), ..Push::clone(&push) }),
+    )
+    .await
 }
 
 /// Pauses a push for good, because its target no longer has what was sent. This needs feature level 11.

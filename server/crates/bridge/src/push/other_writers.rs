@@ -1,5 +1,6 @@
 //! Finds the writes of other clients in the target of a push: it then has more operations than the push can have sent.
 
+use super::pause::PushPause;
 use super::target::refused;
 use super::{change, has_not_begun, push_of};
 use tandem_common::{Context, IndexUuid, Result};
@@ -7,12 +8,9 @@ use tandem_following::CcrServices;
 use tandem_state::command::{ChangePush, Command};
 use tandem_state::push::Push;
 
-/// The beginning of the reason of a push that such a write has paused.
-const REASON: &str = "another client has written to";
-
 /// Returns the reason of a push that is paused for such a write. Pure.
 pub(crate) fn found(push: &Push) -> Option<&str> {
-    push.paused.as_deref().filter(|reason| reason.starts_with(REASON))
+    if PushPause::stored_in(push) == Some(PushPause::OtherWriter) { push.paused.as_deref() } else { None }
 }
 
 /// Whether the sequence numbers of the target can tell. Pure.
@@ -24,7 +22,8 @@ pub(crate) fn can_be_counted(push: &Push) -> bool {
 pub(super) fn check(push: &Push, number: u32, there: i64, here: i64) -> Result<()> {
     match push.offsets.get(number as usize).map(|offset| there - offset - here) {
         Some(count) if count > 0 => Err(refused(format!(
-            "{REASON} [{}][{number}], at least [{count}] times, and this cluster does not have those writes",
+            "{} [{}][{number}], at least [{count}] times, and this cluster does not have those writes",
+            PushPause::OtherWriter.reason(),
             push.target
         ))),
         _ => Ok(()),

@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, ErrorKind, Reconciler, Result, SeqNo, feature_level, log, planted};
+use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Reconciler, Result, SeqNo, feature_level, log, planted};
 use tandem_following::CcrServices;
 use tandem_following::changes::shard::{self, Limits};
-use tandem_following::shard_loop::{self, Retries, ShardWork};
+use tandem_following::shard_loop::{self, OnError, Retries, ShardWork};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::ClusterState;
@@ -107,7 +107,7 @@ impl ShardWork for Task {
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
         if let Err(error) = Box::pin(self.round()).await {
             // What another cluster has answered is no reason to pause.
-            if PUSH.lasts(&error) {
+            if PUSH.on_error(&error) == OnError::Pause {
                 self.require_same_cluster().await?;
             }
             return Err(error);
@@ -202,7 +202,9 @@ impl Task {
         let (push, number) = (&mut self.push, self.key.1);
         let there = match target::max_seq_nos(connection, &push.target, &push.target_uuid).await {
             // A closed index has no statistics.
-            Err(error) if error.is_status() && error.status() == 400 => return Err(Error::UnavailableShards { reason: error.to_string() }),
+            Err(error) if error.is_status() && error.class() == ErrorClass::Invalid => {
+                return Err(Error::UnavailableShards { reason: error.to_string() });
+            }
             there => there?,
         };
         let sent_max = *self.sent_max.get_or_insert_with(|| primary.history().max_seq_no.0);

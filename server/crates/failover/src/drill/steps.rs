@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::workflow::{Attempt, Position, Progress, Timeout, Workflow};
+use tandem_action::workflow::{AbortCause, Attempt, OnError, Position, Progress, Timeout, Workflow};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
@@ -49,7 +49,7 @@ impl Workflow for Rehearsing {
         Box::pin(async move {
             match record.phase {
                 Phase::Choosing => self.create_branch(record, waited).await,
-                Phase::Filling => filled(&self.0.cluster.state(), record),
+                Phase::Filling => Ok(filled(&self.0.cluster.state(), record)),
                 Phase::Open | Phase::Ended(_) => {
                     record.observed = observe::observe(&self.0, record).await;
                     Ok(match record.expires_millis().map_or(0, |expires| expires.saturating_sub(clock::wall_millis())) {
@@ -62,8 +62,8 @@ impl Workflow for Rehearsing {
         })
     }
 
-    fn gives_up(record: &Rehearsal, error: &Error) -> bool {
-        let is_lasting = matches!(
+    fn on_error(record: &Rehearsal, error: &Error) -> OnError {
+        let is_permanent = matches!(
             error,
             Error::IllegalArgument { .. }
                 | Error::Validation { .. }
@@ -71,7 +71,7 @@ impl Workflow for Rehearsing {
                 | Error::InvalidIndexName { .. }
                 | Error::InvalidAliasName { .. }
         );
-        is_lasting && record.phase != Phase::Open
+        if is_permanent && record.phase != Phase::Open { OnError::Abort } else { OnError::Retry }
     }
 
     fn commit<'a>(&'a self, id: &'a str, record: Rehearsal, progress: Progress<()>) -> BoxFuture<'a, Result<()>> {
@@ -85,14 +85,14 @@ impl Workflow for Rehearsing {
                     RehearsalCommand::End { id, ending: Ending::Ttl, detail: "its time to live has passed".to_owned(), observed }
                 }
                 (Progress::Wait(detail), _) => RehearsalCommand::Note(id, phase, detail, observed),
-                (Progress::Retreat(error), _) => RehearsalCommand::End { id, ending: Ending::Failure, detail: error.to_string(), observed },
+                (Progress::Retreat(cause), _) => RehearsalCommand::End { id, ending: Ending::Failure, detail: cause.to_string(), observed },
             };
             submit(&self.0, &Context::background(ACTION), command).await.map(drop)
         })
     }
 
     fn has_news(id: &str, _before: &ClusterState, now: &ClusterState) -> bool {
-        now.rehearsals.get(id).is_ok_and(|one| one.phase == Phase::Filling && matches!(filled(now, one), Ok(Attempt::Done(()))))
+        now.rehearsals.get(id).is_ok_and(|one| one.phase == Phase::Filling && matches!(filled(now, one), Attempt::Done(())))
     }
 }
 
@@ -107,11 +107,11 @@ impl Rehearsing {
 }
 
 /// Checks whether all shards of a branch have started. Only the node with the pinned commit can fill one, so a failure is final. Pure.
-fn filled(state: &ClusterState, rehearsal: &Rehearsal) -> Result<Attempt<()>> {
-    let Some(index) = state.branch_of(rehearsal).find(|index| !index.all_shards_have_started()) else { return Ok(Attempt::Done(())) };
+fn filled(state: &ClusterState, rehearsal: &Rehearsal) -> Attempt<()> {
+    let Some(index) = state.branch_of(rehearsal).find(|index| !index.all_shards_have_started()) else { return Attempt::Done(()) };
     let mut unassigned = state.shards(&index.uuid).iter().flatten().filter_map(|copy| copy.unassigned.as_ref());
     match unassigned.find(|why| why.failed_attempts > 0) {
-        Some(why) => Err(Error::illegal_argument(format!("a shard of [{}] cannot be made: {}", index.name, why.details))),
-        None => Ok(Attempt::Waiting("the shards of the branch are starting".to_owned())),
+        Some(why) => Attempt::Abort(AbortCause::ShardFailed { index: index.name.clone(), details: why.details.clone() }),
+        None => Attempt::Waiting("the shards of the branch are starting".to_owned()),
     }
 }

@@ -7,8 +7,8 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::workflow::{ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
-use tandem_common::{Context, Error, ErrorKind, Result, log};
+use tandem_action::workflow::{ATTEMPT_LIMIT, OnError, Position, Progress, Timeout, Workflow};
+use tandem_common::{Context, Error, ErrorClass, ErrorKind, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::operations::Progress as Change;
@@ -53,9 +53,8 @@ impl Workflow for Operations {
         attempt_step(&self.0, operation, waited)
     }
 
-    fn gives_up(operation: &Operation, error: &Error) -> bool {
-        let is_transient = error.is_retryable() || matches!(error, Error::IllegalState { .. }) || error.status() == 503;
-        error.is(ErrorKind::SwitchoverGivenUp) || !(operation.is_committed() || is_transient)
+    fn on_error(operation: &Operation, error: &Error) -> OnError {
+        decide_on_error(error, operation.is_committed())
     }
 
     fn commit<'a>(&'a self, _id: &'a str, operation: Operation, progress: Progress<Option<Report>>) -> BoxFuture<'a, Result<()>> {
@@ -63,10 +62,20 @@ impl Workflow for Operations {
             Progress::Advance(_) if operation.step().is_none() => Change::End,
             Progress::Advance(report) => Change::Advance(report),
             Progress::Wait(detail) => Change::Wait(detail),
-            Progress::Retreat(error) => Change::Stop(Outcome::Failed(error)),
+            Progress::Retreat(cause) => Change::Stop(Outcome::Failed(cause.into_error())),
         };
         Box::pin(async move { change(&self.0, &operation, next).await })
     }
+}
+
+/// Writes may be stopped, so only an error that is known to be transient is retried. Once the promotion has begun there is no retreat,
+/// unless the other cluster has given up. Pure.
+fn decide_on_error(error: &Error, is_committed: bool) -> OnError {
+    if error.is(ErrorKind::SwitchoverGivenUp) {
+        return OnError::Abort;
+    }
+    let is_transient = error.is_retryable() || matches!(error, Error::IllegalState { .. }) || error.class() == ErrorClass::Unavailable;
+    if is_committed || is_transient { OnError::Retry } else { OnError::Abort }
 }
 
 #[tandem_common::boxed]
@@ -117,4 +126,23 @@ async fn retreat(services: &CcrServices, operation: &Operation) -> Attempt {
         log::warn!(id = operation.id, kind = operation.kind.as_str(), %error, "a replication operation has failed");
     }
     Attempt::Done(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_other_cluster_aborts_a_switchover_whose_promotion_has_begun() {
+        for (error, before, after) in [
+            (Error::unreachable(""), OnError::Retry, OnError::Retry),
+            (ErrorKind::NotAMember.because(""), OnError::Retry, OnError::Retry),
+            (Error::IllegalState { reason: String::new() }, OnError::Retry, OnError::Retry),
+            (Error::internal(""), OnError::Abort, OnError::Retry),
+            (ErrorKind::SwitchoverNotAllowed.because(""), OnError::Abort, OnError::Retry),
+            (ErrorKind::SwitchoverGivenUp.because(""), OnError::Abort, OnError::Abort),
+        ] {
+            assert_eq!([false, true].map(|is_committed| decide_on_error(&error, is_committed)), [before, after], "{error:?}");
+        }
+    }
 }

@@ -6,9 +6,9 @@ use crate::calls::CALL_LIMIT;
 use crate::{CcrServices, lineage, retired};
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
-use tandem_common::{Context, Error, Result, Subject, log, retry};
+use tandem_common::{Context, Error, ErrorKind, Result, Subject, log, retry};
 use tandem_state::command::{AbandonReplication, AliasChange, Command, NoteReplacements, PauseReplication, UpdateAliases};
-use tandem_state::pause_cause::{AUTOMATIC, PauseCause};
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::{ReplicationEntry, ReplicationState};
 
 /// The cause of an automatic pause.
@@ -16,7 +16,7 @@ use tandem_state::{ReplicationEntry, ReplicationState};
 pub(super) enum Cause<'e> {
     /// A user cancelled the index task.
     Cancelled,
-    /// This shard hit a non-retryable error.
+    /// This shard hit a permanent error.
     Failed(u32, &'e Error),
 }
 
@@ -47,13 +47,17 @@ fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
     let follower_index = index.to_owned();
     // The messages match those of the OpenSearch replication plugin.
     let reason = match cause {
-        Cause::Cancelled => format!("{AUTOMATIC}Index replication task was cancelled by user"),
+        Cause::Cancelled => PauseCause::Other.reason("Index replication task was cancelled by user"),
         Cause::Failed(shard, error) => {
             log::error!(index, shard, %error, "replication is paused");
-            format!("{AUTOMATIC} + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
+            failure_reason(index, shard, error)
         }
     };
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
+}
+
+fn failure_reason(index: &str, shard: u32, error: &Error) -> String {
+    PauseCause::from_error(error).reason(&format!(" + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error)))
 }
 
 /// Whether a follower has paused itself because its leader index was not found.
@@ -105,6 +109,11 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
 
 /// Returns OpenSearch's fully qualified Java class name for an error. Errors without an OpenSearch class get no package.
 fn class_name(error: &Error) -> String {
+    // A request to resume such a follower is refused with this class.
+    if error.is(ErrorKind::LeaderRestored) {
+        return "java.lang.IllegalArgumentException".to_owned();
+    }
+
     let name: String = error.type_name().split('_').map(capitalized).collect();
     let prefix = match name.trim_end_matches("Exception") {
         "IllegalArgument" | "IllegalState" | "NumberFormat" | "UnsupportedOperation" => "java.lang.",
@@ -136,19 +145,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_class_is_named_with_its_package_and_tells_the_cause() {
+    fn a_reason_has_the_form_of_the_plugin_and_is_read_as_the_cause_of_its_error() {
+        let lease = Error::RetentionLeaseNotFound { id: String::new(), ended: None };
+        let closed = Error::IndexClosed { index: "l".into(), uuid: tandem_common::IndexUuid("u".into()) };
+        let denied = Error::named("security_exception", 403, "");
+        let unknown = Error::NoSuchRemoteCluster { alias: "east".into() };
         for (error, class, cause) in [
             (Error::Forbidden { reason: String::new() }, "org.opensearch.OpenSearchStatusException", PauseCause::NotAllowed),
             (Error::illegal_argument(""), "java.lang.IllegalArgumentException", PauseCause::Other),
-            (
-                Error::RetentionLeaseNotFound { id: String::new(), ended: None },
-                "org.opensearch.index.seqno.RetentionLeaseNotFoundException",
-                PauseCause::LeaseExpired,
-            ),
+            (Error::IndexNotFound { index: "l".into() }, "org.opensearch.index.IndexNotFoundException", PauseCause::LeaderMissing),
+            (lease, "org.opensearch.index.seqno.RetentionLeaseNotFoundException", PauseCause::LeaseExpired),
+            (closed, "org.opensearch.indices.IndexClosedException", PauseCause::LeaderClosed),
+            (denied, "org.opensearch.OpenSearchSecurityException", PauseCause::PermissionMissing),
+            (unknown, "org.opensearch.transport.NoSuchRemoteClusterException", PauseCause::ConnectionMissing),
             (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, "HistoryMismatchException", PauseCause::HistoryLost),
+            (ErrorKind::LeaderRolledBack.because(""), "MetadataHistoryMismatchException", PauseCause::HistoryLost),
+            (crate::resync::leader_restored("f"), "java.lang.IllegalArgumentException", PauseCause::LeaderRestored),
         ] {
-            assert_eq!(class_name(&error), class);
-            assert_eq!(PauseCause::of(&format!("{AUTOMATIC}{class}")), cause);
+            let reason = failure_reason("f", 0, &error);
+            assert_eq!(reason, format!("AutoPaused:  + [[f][0] - {class} - \"{error}\"], "));
+            assert_eq!(PauseCause::of(&reason), cause);
+        }
+    }
+
+    #[test]
+    fn the_message_of_an_error_does_not_decide_the_cause() {
+        for (error, cause) in [
+            (ErrorKind::LeaderRestored.because("reworded"), PauseCause::LeaderRestored),
+            (Error::illegal_argument("unknown field [restored from a snapshot]"), PauseCause::Other),
+        ] {
+            assert_eq!(PauseCause::of(&failure_reason("f", 0, &error)), cause);
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use super::replacements::lag;
 use super::running_entry;
-use super::shard_task::{ACTION, RETRIES};
+use super::shard_task::ACTION;
 use crate::{CcrServices, calls, lineage};
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -48,7 +48,7 @@ pub(super) async fn keep(services: &CcrServices, index: &str, epoch: u64, leader
     Ok(())
 }
 
-/// Asks the leader whether it has the state that a single follower last took metadata from. Other lasting errors are left to the shard.
+/// Asks the leader whether it has the state that a single follower last took metadata from. Other permanent errors are left to the shard.
 #[tandem_common::boxed]
 async fn refuse_put_back(services: &CcrServices, index: &str, epoch: u64) -> Result<()> {
     while let Some(entry) = running_entry(services, index, epoch) {
@@ -56,7 +56,7 @@ async fn refuse_put_back(services: &CcrServices, index: &str, epoch: u64) -> Res
         let Some(position) = lineage::of_single(&state, index, &entry) else { break };
         match calls::describe_after(services, &state, &entry, Some(position)).await {
             Err(error) if lineage::is_mismatch(&error) => return Err(error),
-            Err(error) if !RETRIES.lasts(&error) => log::debug!(index, %error, "the state of the leader was not compared"),
+            Err(error) if !error.is_permanent() => log::debug!(index, %error, "the state of the leader was not compared"),
             _ => break,
         }
         clock::sleep(RETRY_PAUSE).await;

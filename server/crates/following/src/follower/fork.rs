@@ -43,7 +43,7 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
     let is_after_restore = resync::is_after_restore(&here.lineage, &leader);
     let Some(fork) = fork_of(task.number, &here, leader) else { return Ok(false) };
     if is_after_restore {
-        return Err(resync::restored(&task.index));
+        return Err(resync::leader_restored(&task.index));
     }
     follow_delayed(task, entry, (&state, index), &here, fork).await.map(|()| true)
 }
@@ -134,7 +134,7 @@ async fn describe(task: &ShardTask, entry: &ReplicationEntry) -> Result<IndexMet
     let position = task.services.cluster.state().position_of_follower(entry).cloned();
     let (leader, _) = task.describe_leader_at(entry, position.as_ref()).await?;
     crate::mapping_trial::of_leader(&leader).await?;
-    if leader.is_restored() { Err(resync::restored(&task.index)) } else { Ok(leader) }
+    if leader.is_restored() { Err(resync::leader_restored(&task.index)) } else { Ok(leader) }
 }
 
 async fn want_deltas(task: &ShardTask, entry: &ReplicationEntry, shards: Vec<u32>, leader: &IndexMetadata) -> Result<()> {

@@ -31,9 +31,13 @@ use tokio::sync::Notify;
 pub(super) const ACTION: Action = Action("indices:data/write/plugins/replication/changes");
 /// How long applying a batch may take.
 const APPLY_LIMIT: Duration = Duration::from_secs(60);
-/// A Tandem leader tells which of its errors may pass, so the rule has no exceptions.
-pub(super) const RETRIES: Retries =
-    Retries { first: Duration::from_secs(1), longest: Duration::from_secs(10), spread: Duration::from_millis(250), may_pass: |_| false };
+/// A Tandem leader tells which of its errors are transient, so the rule has no exceptions.
+pub(super) const RETRIES: Retries = Retries {
+    first: Duration::from_secs(1),
+    longest: Duration::from_secs(10),
+    spread: Duration::from_millis(250),
+    also_retries: |_| false,
+};
 /// The wait instead of the backoff when a primary is missing and writes on the leader wait for this index.
 const RETRY_AWAITED: Duration = Duration::from_millis(200);
 /// The delay before fetching the leader's metadata again after a node returned a stale version.
@@ -439,20 +443,21 @@ async fn apply(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::shard_loop::OnError;
 
     #[test]
-    fn only_lasting_errors_pause_replication() {
-        for (error, lasts) in [
-            (Error::IndexNotFound { index: "l".into() }, true),
-            (Error::RetentionLeaseNotFound { id: "x".into(), ended: None }, true),
-            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, true),
-            (Error::named("security_exception", 403, ""), true),
-            (Error::named("status_exception", 429, ""), false),
-            (Error::internal(""), false),
-            (Error::unreachable(""), false),
-            (Error::Timeout { reason: String::new() }, false),
+    fn only_permanent_errors_pause_replication() {
+        for (error, expected) in [
+            (Error::IndexNotFound { index: "l".into() }, OnError::Pause),
+            (Error::RetentionLeaseNotFound { id: "x".into(), ended: None }, OnError::Pause),
+            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, OnError::Pause),
+            (Error::named("security_exception", 403, ""), OnError::Pause),
+            (Error::named("status_exception", 429, ""), OnError::Retry),
+            (Error::internal(""), OnError::Retry),
+            (Error::unreachable(""), OnError::Retry),
+            (Error::Timeout { reason: String::new() }, OnError::Retry),
         ] {
-            assert_eq!(RETRIES.lasts(&error), lasts, "{error:?}");
+            assert_eq!(RETRIES.on_error(&error), expected, "{error:?}");
         }
     }
 }

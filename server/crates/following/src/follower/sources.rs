@@ -10,7 +10,7 @@ use crate::{CcrServices, names, roles};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, IndexUuid, Result, feature_level, log};
+use tandem_common::{Context, ErrorClass, IndexUuid, Result, feature_level, log};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, NoteReplacements};
 use tandem_state::groups::{Replacement, Replacements};
@@ -106,7 +106,7 @@ async fn list(services: &CcrServices, entry: &ReplicationEntry) -> Result<Option
     }
     match listing::of_leader(services, entry).await {
         // A role that may not list indices can have no rule either.
-        Err(error) if error.status() == 403 => Ok(None),
+        Err(error) if error.class() == ErrorClass::Forbidden => Ok(None),
         there => there.map(Some),
     }
 }

@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Error, Result, blocking};
+use tandem_common::{Action, Error, ErrorClass, Result, blocking};
 
 /// How long a task waits for the server to free a scroll.
 const CLOSE_WAIT: Duration = Duration::from_secs(5);
@@ -103,7 +103,7 @@ impl RemoteScroll {
         match error {
             Error::Connect { .. } => self.dialect.is_some(),
             Error::Io { .. } => is_safe && (self.dialect.is_some() || self.greetings < GREETINGS_MAX),
-            _ => is_safe && (502..=504).contains(&error.status()),
+            _ => is_safe && matches!(error.class(), ErrorClass::Unanswered | ErrorClass::Unavailable),
         }
     }
 
@@ -114,7 +114,7 @@ impl RemoteScroll {
             self.dialect = Some(match self.client.send(self.client.request(Method::GET, &[""], None), Some(&mut permit)).await {
                 Ok(root) => dialect(&serde_json::from_slice(&root).unwrap_or_default()),
                 // A user may be allowed only to search. Only recent servers have roles, so assume the current dialect.
-                Err(error) if error.status() == 403 => Dialect::Current,
+                Err(error) if error.class() == ErrorClass::Forbidden => Dialect::Current,
                 Err(error) => return Err(error),
             });
         }

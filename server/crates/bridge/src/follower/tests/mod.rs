@@ -12,6 +12,7 @@ use model::{Model, World};
 use std::cell::RefCell;
 use tandem_common::Result;
 use tandem_common::planted::{self, Bug};
+use tandem_following::shard_loop::OnError;
 
 const LOW_LIMITS: Limits = Limits { window: 24, ranges_max: 4, page_first: 4, page_growth: 2, page_max: 16, buckets_max: 16 };
 const SEEDS: u64 = 60;
@@ -43,7 +44,7 @@ impl Run {
         let outcome = self.rounds.run((&self.model, &self.model), shared, (occasion, sweeping)).now_or_never().unwrap();
         self.has_more = outcome.as_ref().is_ok_and(|outcome| outcome.has_more);
         self.model.0.borrow_mut().check_through(self.rounds.checkpoint());
-        outcome.err().filter(|error| FOLLOWER.lasts(error)).map_or(Ok(()), Err)
+        outcome.err().filter(|error| FOLLOWER.on_error(error) == OnError::Pause).map_or(Ok(()), Err)
     }
 
     /// Follows under writes, faults, pauses and crashes.

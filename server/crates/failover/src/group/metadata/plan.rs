@@ -22,7 +22,7 @@ use tandem_state::alter::final_name;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
-use tandem_state::pause_cause::LACKS;
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::recovery_order::{RecoveryRank, recovery_order};
 use tandem_state::retired::RetiredReason;
 use tandem_state::standby::Taking;
@@ -117,7 +117,7 @@ pub(super) async fn plan(
                 found.unfollowed.insert(wanted.name.clone(), error.to_string());
                 match here {
                     Here::Member(index, entry) if entry.is_running() && !error.is_retryable() => {
-                        plan.command.paused.push((index.uuid.clone(), format!("{LACKS}{error}")));
+                        plan.command.paused.push((index.uuid.clone(), PauseCause::Lacking.reason(&error.to_string())));
                     }
                     Here::Other(index) => {
                         found.spared.push(index.uuid.clone());

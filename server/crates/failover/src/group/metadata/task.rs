@@ -16,7 +16,7 @@ use tandem_following::{CcrServices, lineage};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, TakeStep};
 use tandem_state::definitions::Kind;
 use tandem_state::groups::Group;
-use tandem_state::pause_cause::AUTOMATIC;
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::promotions::NamedIndex;
 use tandem_state::{ClusterState, resolve};
 
@@ -67,7 +67,7 @@ pub(in crate::group) async fn run(services: &CcrServices, name: &str) {
 /// Pauses a group whose leader was restored from a backup, so that an operator decides what to do. If the commit fails, the next round
 /// tries again.
 async fn pause(services: &CcrServices, name: &str, error: &Error) {
-    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: format!("{AUTOMATIC}{error}") });
+    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: PauseCause::LeaderPutBack.reason(&error.to_string()) });
     log::error!(group = name, %error, "a replication group is paused");
     _ = submit(services, &Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT), command).await;
 }

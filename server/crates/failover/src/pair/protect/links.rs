@@ -18,7 +18,7 @@ use tandem_common::settings::catalogue::{
     DELETE_WITH_LEADER, KEEP_DELETED, REMOTE_FINGERPRINTS, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS,
 };
 use tandem_common::units::format_time;
-use tandem_common::{Context, Result, Settings, feature_level, join_all};
+use tandem_common::{Context, ErrorClass, Result, Settings, feature_level, join_all};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -62,7 +62,7 @@ async fn call_connection(services: &CcrServices, state: &ClusterState, remote: &
     let reaches = reached.ok();
     let seeds_answer = at_seeds.is_some_and(|outcome| match outcome {
         Ok(described) => reaches.as_ref().is_none_or(|peer| peer.uuid == described.cluster_uuid),
-        Err(error) => error.status() == 403,
+        Err(error) => error.class() == ErrorClass::Forbidden,
     });
     let has_open_port = seeds_answer || connect_failures(&remote.settings().addresses).await.is_none();
     let last_reached = remote.known(state).map(|known| known.cluster_uuid.clone());
