@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the current release against the previous one: a rolling upgrade, a mixed cluster, replication in both directions, a migration in
-# each phase, and a group with automatic failover whose clusters are upgraded in every order. Releases 0.11 and 0.10 must
-# not be sent what they cannot read. An older release must be refused, and go on once it is upgraded.
+# each phase, and a group with automatic failover whose clusters are upgraded in every order. Release 0.11 must
+# not be sent what it cannot read. An older release must be refused, and go on once it is upgraded.
 #
 #   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then those of formats 11, 10, 9 and 5
 #
@@ -30,11 +30,9 @@ check() {
   local commit lacking tests=(too_old::)
   commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "the history of this checkout has no commit $1; a shallow clone needs: git fetch --unshallow"
   [[ -x $kept/$commit/tandem ]] || build "$commit" "$kept/$commit/tandem"
-  # Feature level 10 begins with 4b6f29f, 11 with 2495953, and 12 with 9d54d4c.
-  lacking=$(git rev-list --count "$commit..4b6f29f")
-  if [[ $lacking == 0 ]]; then tests=(field_names::); fi
+  # Feature level 11 begins with 2495953, and 12 with 9d54d4c.
   lacking=$(git rev-list --count "$commit..2495953")
-  if [[ $lacking == 0 ]]; then tests=(--skip too_old:: --skip field_names::); fi
+  if [[ $lacking == 0 ]]; then tests=(--skip too_old::); fi
   lacking=$(git rev-list --count "$commit..9d54d4c")
   if [[ $lacking == 0 ]]; then
     for of_level_12 in alter:: archive:: command_line:: mappings:: pair:: vectors::; do tests+=(--skip "$of_level_12"); done

@@ -5,7 +5,6 @@ mod alter;
 mod archive;
 mod command_line;
 mod copies;
-mod field_names;
 mod groups;
 mod mappings;
 mod migration;

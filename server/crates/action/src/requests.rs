@@ -70,7 +70,7 @@ crate::requests! {
     }
     /// The node statistics.
     GetNodeStats -> NodeStats, "NodeFigures" => "NodeFigures" { local_stats(services).await }
-    /// The same without the sums over its shard copies. From feature level 11 on.
+    /// The same without the sums over its shard copies.
     GetNodeStatsWithoutShards -> NodeStats, "NodeFiguresWithoutShards" => "NodeFigures" { local_stats_without_shards(services).await }
     /// Measures the node's disk and its shards. From feature level 13 on.
     GetDiskReport -> DiskReport, "DiskReport" => "DiskReport" { services.indices.measure_disk().await }

@@ -95,7 +95,6 @@ pub(crate) async fn create_index(services: &Services, context: &Context, request
     }
     layers.settings.set(NUMBER_OF_SHARDS.key, "1").set(AUTO_EXPAND_REPLICAS.key, "0-1");
     let mut command = NewIndex { name: &name, provided_name: &name, body: &request.body }.on_layers(layers)?;
-    crate::admin::synonym_level::check(&state, &command.settings)?;
     command.aliases.entry(alias.to_owned()).or_default();
     let wanted = create_index::parse_active_shards(&state, &command, request.wait_for_active_shards.as_deref())?;
     let uuid = command.uuid.clone();

@@ -9,7 +9,7 @@ use super::registry::{AnalyzerRegistry, built_in};
 use super::section::{Limits, Section};
 use super::token::Word;
 use super::tokenizers::{self, Made};
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::analysis::plugin_components;
@@ -31,8 +31,6 @@ pub(crate) struct AnalyzerFactory<'s> {
     filters: RefCell<BTreeMap<String, Filter>>,
     /// The names of the updateable filters that were built since this was last emptied.
     pub(crate) updateable: RefCell<Vec<String>>,
-    /// Whether synonyms could be read only under the other rule for tokens.
-    pub(crate) has_used_other_rule: Cell<bool>,
 }
 
 /// The components that precede a filter in its analyzer.
@@ -62,7 +60,6 @@ impl<'s> AnalyzerFactory<'s> {
             tokenizers: RefCell::default(),
             filters: RefCell::default(),
             updateable: RefCell::default(),
-            has_used_other_rule: Cell::default(),
         }
     }
 
@@ -168,8 +165,7 @@ impl<'s> AnalyzerFactory<'s> {
                 let is_original = self.limits.token_rule == Some(TokenRule::Original);
                 let (own, other) =
                     if is_original { (TokenRule::Original, TokenRule::Revised) } else { (TokenRule::Revised, TokenRule::Original) };
-                synonyms(&settings, before, own)
-                    .or_else(|_| synonyms(&settings, before, other).inspect(|_| self.has_used_other_rule.set(true)))
+                synonyms(&settings, before, own).or_else(|_| synonyms(&settings, before, other))
             }
             Part::Multiplexer { chains, preserve_original } => {
                 if nesting >= NESTING_MAX {

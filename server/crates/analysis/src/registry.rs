@@ -146,14 +146,6 @@ impl AnalyzerRegistry {
         Self::new(&settings)
     }
 
-    /// Whether these settings have synonyms that the releases before 0.11 cannot read.
-    pub fn has_revised_synonyms(settings: &Settings) -> bool {
-        let mut settings = settings.clone();
-        TokenRule::Original.mark(&mut settings);
-        let factory = AnalyzerFactory::new(&settings);
-        factory.names("analyzer").iter().any(|name| factory.analyzer(name).is_ok() && factory.has_used_other_rule.get())
-    }
-
     /// Returns the rule for tokens, if the analyzers were built for one.
     pub fn token_rule(&self) -> Option<TokenRule> {
         TokenRule::of(&self.settings)

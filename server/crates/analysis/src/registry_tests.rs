@@ -282,5 +282,4 @@ fn only_the_revised_rule_reads_synonyms_without_the_filters_that_stack_tokens() 
     assert_eq!(tokens(true, TokenRule::Revised), "follower/0/word standby/0/SYNONYM");
     // Earlier releases refused this, so no index has other tokens to keep.
     assert_eq!(tokens(false, TokenRule::Original), tokens(false, TokenRule::Revised));
-    assert_eq!([true, false].map(|lenient| AnalyzerRegistry::has_revised_synonyms(&chain(lenient))), [false, true]);
 }

@@ -12,7 +12,7 @@ use tandem_action::security::caller::require_full_admin;
 use tandem_action::snapshots::repositories;
 use tandem_common::env::clock;
 use tandem_common::units::{format_time, iso_time};
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::archive::{ArchiveConfig, KeyText};
@@ -81,7 +81,6 @@ pub struct Flushed {
 pub async fn start(services: &CcrServices, context: &Context, request: StartRequest) -> Result<Started> {
     require_full_admin(services, context, "starting the archive")?;
     let state = services.cluster.read_index(context).await?;
-    state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
     state.refuse_on_standby("the archive")?;
     let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
     let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());

@@ -8,7 +8,7 @@ use crate::translate::{Product, ServerVersion};
 use crate::{Connection, backing};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use tandem_common::{ErrorClass, Result, feature_level, pattern};
+use tandem_common::{ErrorClass, Result, pattern};
 use tandem_state::ClusterState;
 use tandem_state::streams::{backing_index_name, split_backing_name};
 
@@ -82,12 +82,9 @@ impl Streams {
     }
 
     /// Names the listed indices that are called otherwise than their stream. One is left out if its generation is unknown or taken, or
-    /// would make it the write index. A cluster manager of release 0.10 would not find any of them again. Pure.
-    pub(super) fn renamed(&self, state: &ClusterState, version: ServerVersion, patterns: &[String]) -> Renamed {
+    /// would make it the write index. Pure.
+    pub(super) fn renamed(&self, version: ServerVersion, patterns: &[String]) -> Renamed {
         let mut renamed = Renamed::default();
-        if state.feature_level < feature_level::MIGRATION_PATTERN {
-            return renamed;
-        }
         let (mut taken, mut others) = (BTreeMap::<&str, Vec<u64>>::new(), Vec::new());
         for (there, stream) in &self.0 {
             let undated = backing::undated(version, there);
@@ -139,9 +136,9 @@ mod tests {
         ];
         let unlisted = [(".ds-logs-2024.01.12-000002", None), ("restored-.ds-logs-000006", Some("restored-.ds-logs-000006"))];
         let stream = json!({"name": "logs", "indices": listed.map(|(name, _)| json!({"index_name": name}))});
-        let state = ClusterState { feature_level: feature_level::MIGRATION_PATTERN, ..ClusterState::default() };
+        let state = ClusterState::default();
         let version = ServerVersion { product: Product::Elasticsearch, major: 8, minor: 0 };
-        let renamed = Streams::of([&stream].into_iter()).renamed(&state, version, &["-excluded*".to_owned()]);
+        let renamed = Streams::of([&stream].into_iter()).renamed(version, &["-excluded*".to_owned()]);
         for (there, here) in listed.into_iter().chain(unlisted) {
             assert_eq!(renamed.name_here(&state, "old", version, there).as_deref(), here, "{there}");
         }

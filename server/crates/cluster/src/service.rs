@@ -612,11 +612,11 @@ mod tests {
         let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
         let (context, cluster_uuid) = (Context::background(Action("t")), service.state().cluster_uuid.clone());
-        let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 9, ..service.local_node().clone() };
+        let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 10, ..service.local_node().clone() };
         let join = wire::JoinRequest { node: to_bytes(&old).unwrap(), ..service.join_request().unwrap() };
-        let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 9, ..Default::default() };
+        let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 10, ..Default::default() };
         for refusal in [service.answer_join(&context, join).await.unwrap_err(), service.answer_raft(&context, append).await.unwrap_err()] {
-            assert!(refusal.to_string().contains("to 0.10.5 first"), "{refusal}");
+            assert!(refusal.to_string().contains("to 0.11 first"), "{refusal}");
         }
         service.stop().await;
         tasks.stop(Duration::from_secs(5)).await;
@@ -626,7 +626,7 @@ mod tests {
     async fn an_old_stored_level_is_raised_before_a_node_is_a_member_even_if_another_stays_away() {
         let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
         let mut old = config(folder.path());
-        old.node.feature_level = 9;
+        old.node.feature_level = 10;
         let service = ClusterService::open(old.clone(), &tasks).await.unwrap();
         // Fault detection waits long for a node that accepts connections, so this one stays in the stored state.
         let silent = net::listen(([127, 0, 0, 1], 0).into()).await.unwrap();
@@ -637,7 +637,7 @@ mod tests {
             let joined = NodeJoined { node, cluster_name, cluster_uuid_if_new, full_restart: false, incarnation: None, new_identity: None };
             service.submit(&Context::background(Action("t")), Command::NodeJoined(joined)).await.unwrap();
         }
-        assert_eq!((service.state().feature_level, service.is_member()), (9, false));
+        assert_eq!((service.state().feature_level, service.is_member()), (10, false));
         service.stop().await;
         tasks.stop(Duration::from_secs(5)).await;
         drop(silent);

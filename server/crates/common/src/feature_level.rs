@@ -3,17 +3,17 @@
 //! Code compares the level of a cluster or a node with one of these, never with a number. A released value never changes.
 
 /// The lowest level of a node or cluster that this release works with.
-pub const OLDEST_PEER: u32 = 10;
+pub const OLDEST_PEER: u32 = 11;
 
 /// Returns the reason for refusing a node or cluster below [`OLDEST_PEER`], with the way out.
 pub fn too_old(peer: &str) -> String {
     format!(
         "{peer} is below feature level [{OLDEST_PEER}], which is too old for this release. Stop all nodes of its cluster and upgrade them, \
-         or upgrade them one by one to 0.10.5 first"
+         or upgrade them one by one through each release up to 0.11 first"
     )
 }
 
-// Only `apply` compares with the levels below `OLDEST_PEER`, so that an old Raft log replays as it did.
+// Only `apply` compares with the levels up to `OLDEST_PEER`, so that an old Raft log replays as it did.
 
 /// The shards of closed indices are allocated.
 pub const CLOSED_INDEX_ALLOCATION: u32 = 2;
@@ -35,27 +35,14 @@ pub const SNAPSHOT_MANAGEMENT: u32 = 7;
 pub const FIELD_LENGTH_RULE: u32 = 7;
 /// Notification channels.
 pub const NOTIFICATIONS: u32 = 8;
-
-// What waits for the last node of a rolling upgrade.
-
-/// Field names that tantivy does not take as they are, or that the index uses itself.
-pub const FIELD_NAMES: u32 = 11;
 /// The cluster state knows which folders of repositories have held a snapshot.
 pub const USED_FOLDERS: u32 = 11;
 /// The outcomes of snapshots, restores and deletions have a time, and expire.
 pub const EXPIRING_OUTCOMES: u32 = 11;
-/// The request for the statistics of a node without those of its shards.
-pub const STATS_WITHOUT_SHARDS: u32 = 11;
-/// The trials of readiness, and the requests between nodes and clusters that they need.
-pub const TRIALS: u32 = 11;
-/// A replication states whether its follower has a history of its own.
-pub const OWN_HISTORY: u32 = 11;
 /// The lineage of the cluster state, and the positions in it that followers keep.
 pub const STATE_LINEAGE: u32 = 11;
 /// Promotions are recorded, and clusters tell each other of them.
 pub const PROMOTION_RECORDS: u32 = 11;
-/// The cluster state keeps the last readiness.
-pub const LAST_READINESS: u32 = 11;
 /// Followers keep what they delete on their leader's word.
 pub const KEPT_DELETIONS: u32 = 11;
 /// The requests, between nodes and between clusters, that read and replay lost writes.
@@ -68,32 +55,22 @@ pub const FOLLOWED_STREAMS: u32 = 11;
 pub const STANDBY_PATTERN: u32 = 11;
 /// `alone_after` as an option of a group.
 pub const GROUP_ALONE_AFTER: u32 = 11;
-/// `tandem protect`, and the call that asks a leader what it lacks for a group.
-pub const PROTECTION: u32 = 11;
 /// Putting a group restarts only the replications that it changes.
 pub const UNDISTURBED_MEMBERS: u32 = 11;
 /// Allocation filters that name nodes or are overridden stay with their cluster, and overrides apply without a running shard.
 pub const FOLLOWER_PLACEMENT: u32 = 11;
-/// `forward_requests` as an option of a group, and the consent to it.
-pub const FORWARDED_REQUESTS: u32 = 11;
 /// Incarnations, by which voters tell a cluster from its copies; a new identity for a copy.
 pub const INCARNATIONS: u32 = 11;
-/// Requests between nodes and between clusters may be compressed with Zstandard.
-pub const COMPRESSED_REQUESTS: u32 = 11;
-/// Rehearsals, and the indices of their branches.
-pub const REHEARSALS: u32 = 11;
 /// A migration takes deletions and alias swaps in one step, fences new names here, and keeps a ledger.
 pub const MIGRATION_PATTERN: u32 = 11;
 /// A mapping holds its rule for tokens.
 pub const TOKEN_RULE: u32 = 11;
 /// `index.auto_expand_replicas` counts only the nodes that pass the allocation filters.
 pub const FILTERED_EXPANSION: u32 = 11;
-/// Another cluster may ask what an index expression resolves to.
-pub const REMOTE_RESOLVE: u32 = 11;
 /// The archive: its record in the cluster state, and its requests between nodes.
 pub const ARCHIVE: u32 = 11;
-/// A primary can be asked to refresh every copy that it counts as in sync.
-pub const REFRESH_IN_SYNC: u32 = 11;
+
+// What waits for the last node of a rolling upgrade.
 
 /// The clusters of a pair exchange their assessments, and the record of a promotion has its cost.
 pub const PROTECTION_STATUS: u32 = 12;

@@ -1,8 +1,7 @@
 //! Checks that this cluster can build the analyzers of a leader index, before it takes settings under which its copies could not open.
 
 use super::CcrServices;
-use std::sync::Arc;
-use tandem_action::admin::{dictionaries, synonym_level};
+use tandem_action::admin::dictionaries;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_analysis::{AnalyzerRegistry, has_word_file};
 use tandem_common::settings::Settings;
@@ -20,8 +19,6 @@ pub async fn check_follower(services: &CcrServices, context: &Context, leader: &
     settings.apply(overrides);
     dictionaries::check(services, context, &settings, &leader.mapping.to_json(), leader.mapping.token_rule()).await?;
     let state = services.cluster.state();
-    let (present, wanted) = (Arc::clone(&state), settings.clone());
-    blocking::run(move || synonym_level::check(&present, &wanted)).await?;
     if files(&settings).next().is_none() {
         return check_here(settings).await;
     }

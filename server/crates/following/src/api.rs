@@ -6,7 +6,7 @@ pub use super::services::StartRequest;
 pub use super::status::status;
 use super::{CcrServices, inquiry, lineage, names, overrides, retired, roles, rules};
 use std::time::Duration;
-use tandem_action::admin::{create_index, synonym_level};
+use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
 use tandem_action::requests::AwaitActive;
 use tandem_analysis::AnalyzerRegistry;
@@ -14,9 +14,7 @@ use tandem_api::retired::RestoreRetiredRequest;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{LEADER_INDEX, warnings};
-use tandem_common::{
-    Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, Subject, feature_level, log, planted, retry,
-};
+use tandem_common::{Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, Subject, log, planted, retry};
 use tandem_proto::history as wire;
 use tandem_state::command::promotions::PromotionCommand;
 use tandem_state::command::{
@@ -71,8 +69,8 @@ pub fn new_follower(
     StartReplication {
         roles: request.roles.clone(),
         leader_policy: leader_policy(&response),
-        leader_position: lineage::read(state, &response.position),
-        filled_from: tandem_state::FilledFrom::of(described).filter(|_| state.feature_level >= feature_level::KEPT_DELETIONS),
+        leader_position: lineage::read(&response.position),
+        filled_from: tandem_state::FilledFrom::of(described),
         aliases_due: None,
         aliases_withheld: Default::default(),
         own_history: false,
@@ -191,7 +189,7 @@ pub async fn open(services: &CcrServices, context: &Context, index: &str, occasi
         highest_op_term: op_terms.into_values().next().unwrap_or(PrimaryTerm(0)),
         term_offset: rng::next_u64(),
     };
-    let command = match occasion.filter(|_| state.feature_level >= feature_level::PROMOTION_RECORDS) {
+    let command = match occasion {
         Some(occasion) => Command::Promotion(Box::new(PromotionCommand::Open(command, occasion))),
         None => Command::StopReplication(command),
     };
@@ -302,7 +300,7 @@ pub async fn pause(cluster: &ClusterService, context: &Context, index: &str, rea
 
 /// Resumes replication by replaying operations. An expired retention lease is reacquired if the leader still has the operations. Otherwise
 /// `force` starts a delta resync, during which the shards serve searches. If no history is shared with the leader, `force` bootstraps a new
-/// index that replaces the old one under the same name. From feature level 11 on, the old one can be restored.
+/// index that replaces the old one under the same name. The old one can be restored.
 ///
 /// # Errors
 /// As [`plan_resume`].
@@ -386,7 +384,7 @@ pub async fn rebootstrap_command(
         ..StartRequest::default()
     };
     let command = services.source_of(entry).bootstrap_command(services, &Context::background(context.action), &request).await?;
-    let replaced_op_term = retired::op_terms(services, context, vec![entry.follower_uuid.clone()]).await.into_values().next();
+    let replaced_op_term = retired::highest_op_terms(services, context, vec![entry.follower_uuid.clone()]).await.into_values().next();
     let command = StartReplication { replaces: Some(entry.follower_uuid.clone()), replaced_op_term, ..command };
     let mut trial = ClusterState::clone(&services.cluster.state());
     Command::StartReplication(Box::new(command.clone())).apply(&mut trial, &mut Facts::new(rng::next_u64(), clock::wall_millis()))?;
@@ -410,7 +408,6 @@ pub async fn update(cluster: &ClusterService, context: &Context, index: &str, ov
         let mut changed = Settings::clone(&follower.settings);
         changed.apply(&overrides);
         AnalyzerRegistry::new(&changed)?;
-        synonym_level::check(&state, &changed)?;
     }
     let command = ChangeOverrides { follower_index: index.to_owned(), overrides };
     cluster.submit(context, Command::ChangeOverrides(command)).await.map(|_| ())

@@ -151,7 +151,7 @@ impl RuleTask {
         let indices: Vec<&String> = there.indices.iter().filter(|_| is_plain).map(|index| &index.uuid).collect();
         let hash = Some(BuildHasherDefault::<DefaultHasher>::default().hash_one((&there.templates, &there.definitions, indices)));
         let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
-        if let Some(position) = lineage::read(&state, &there.position).filter(|_| !is_noted) {
+        if let Some(position) = lineage::read(&there.position).filter(|_| !is_noted) {
             // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
             let is_first = noted.is_none() || state.position_of_rule(&self.rule).is_none();
             let replaced = if is_first { definitions::changes(&state, &self.rule, there).unwrap_or_default() } else { Vec::new() };

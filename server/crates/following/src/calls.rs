@@ -30,7 +30,7 @@ pub(crate) async fn describe_to_start(
     let asked =
         wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level, ..Default::default() };
     let response = remote.describe_index(asked, CALL_LIMIT).await?;
-    let mut described = leader::metadata_of(&response, state.feature_level)?;
+    let mut described = leader::metadata_of(&response)?;
     check_leader(&state, &response, &described, request)?;
     mapping_trial::of_leader(&described).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);

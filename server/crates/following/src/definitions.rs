@@ -4,7 +4,7 @@ use crate::lineage;
 use serde_json::Value;
 use std::time::Duration;
 use tandem_action::admin::scripts::{self, PutScriptRequest};
-use tandem_action::admin::{search_pipelines, templates};
+use tandem_action::admin::search_pipelines;
 use tandem_action::{Services, ingest};
 use tandem_common::script::StoredScript;
 use tandem_common::security::User;
@@ -27,7 +27,7 @@ pub fn context() -> Context {
 /// Returns what [`sync_from_leader`] would store. Pure.
 pub(crate) fn changes(state: &ClusterState, rule: &FollowRule, there: &WatchIndicesResponse) -> Result<Vec<(Kind, Change)>> {
     let mut sent = Definitions::sent_to_rule(&there.templates, &there.definitions)?;
-    if lineage::are_both_upgraded(state, &there.position) {
+    if lineage::has_position(&there.position) {
         sent.keep_node_filters_of(state);
     }
     Ok(sent.changes_for_rule(rule, state))
@@ -44,11 +44,7 @@ pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, the
         let stored = match change.template() {
             Some(template) => {
                 let command = PutTemplate { name: id.clone(), create: false, template };
-                let checked = templates::check_synonyms(&services.cluster.state(), &command);
-                match checked {
-                    Ok(()) => services.cluster.submit(&context, Command::PutTemplate(command)).await.map(drop),
-                    refused => refused,
-                }
+                services.cluster.submit(&context, Command::PutTemplate(command)).await.map(drop)
             }
             None => put(services, &context, (kind, id.clone()), change.read()?.unwrap_or_default(), rule.user.clone())
                 .await

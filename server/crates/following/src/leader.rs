@@ -182,21 +182,16 @@ pub(crate) fn describe_request(state: &ClusterState, entry: &ReplicationEntry) -
     wire::DescribeIndexRequest { index, role, feature_level: state.feature_level, ..Default::default() }
 }
 
-/// Parses the index metadata in a response, for a follower cluster at feature level `level`.
+/// Parses the index metadata in a response.
 ///
 /// # Errors
 /// The metadata cannot be parsed.
-pub fn metadata_of(response: &wire::DescribeIndexResponse, level: u32) -> Result<IndexMetadata> {
-    read_metadata_at(&response.metadata, level)
+pub fn metadata_of(response: &wire::DescribeIndexResponse) -> Result<IndexMetadata> {
+    read_metadata(&response.metadata)
 }
 
-/// Parses the metadata of a leader index for a command, without what some nodes of a cluster at feature level `level` would drop.
-pub fn read_metadata_at(json: &[u8], level: u32) -> Result<IndexMetadata> {
+/// Parses the metadata of a leader index.
+pub fn read_metadata(json: &[u8]) -> Result<IndexMetadata> {
     let unreadable = |error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") };
-    let mut index: IndexMetadata = serde_json::from_slice(json).map_err(unreadable)?;
-    if level < tandem_common::feature_level::FOLLOWER_PLACEMENT {
-        index.own_filters.clear();
-        index.stays_replicated = false;
-    }
-    Ok(index)
+    serde_json::from_slice(json).map_err(unreadable)
 }

@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use tandem_cluster::ClusterService;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, ErrorKind, Result, feature_level};
+use tandem_common::{Context, Error, ErrorKind, Result};
 use tandem_state::lineage::StatePosition;
 use tandem_state::pause_cause::PUT_BACK;
 use tandem_state::{ClusterState, ReplicationEntry};
@@ -16,9 +16,9 @@ pub fn write(position: Option<&StatePosition>) -> Bytes {
     position.and_then(|position| to_bytes(position).ok()).unwrap_or_default()
 }
 
-/// Returns the position in a leader's response, if it has one and all nodes of this cluster can store it.
-pub fn read(state: &ClusterState, sent: &[u8]) -> Option<StatePosition> {
-    serde_json::from_slice(sent).ok().filter(|_| state.feature_level >= feature_level::STATE_LINEAGE)
+/// Returns the position in a leader's response, if it has one.
+pub fn read(sent: &[u8]) -> Option<StatePosition> {
+    serde_json::from_slice(sent).ok()
 }
 
 /// Returns the position that the follower `index` asks with. A member of a group has none: the group compares for it.
@@ -26,9 +26,9 @@ pub(crate) fn of_single<'a>(state: &ClusterState, index: &str, entry: &'a Replic
     entry.leader_position.as_ref().filter(|_| state.group_of_follower(index).is_none())
 }
 
-/// Whether this cluster and the leader that has sent this position are both at feature level 11. No earlier one has positions.
-pub fn are_both_upgraded(state: &ClusterState, sent: &[u8]) -> bool {
-    read(state, sent).is_some()
+/// Whether a leader has sent its position, as every Tandem cluster does and no REST leader.
+pub fn has_position(sent: &[u8]) -> bool {
+    read(sent).is_some()
 }
 
 /// On the leader: refuses a follower that has taken metadata from a state that this cluster has lost.

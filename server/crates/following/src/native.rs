@@ -129,7 +129,7 @@ impl Source for Native {
             Err(error) if force && lineage::is_mismatch(&error) => (calls::describe_after(services, state, entry, None).await?, true),
             response => (response?, false),
         };
-        let described = leader::metadata_of(&response, state.feature_level)?;
+        let described = leader::metadata_of(&response)?;
         if described.state == IndexState::Close && entry.taken.is_none() {
             return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
         }

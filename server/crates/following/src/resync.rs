@@ -10,7 +10,7 @@ use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, ErrorKind, HistoryId, IndexUuid, Result, feature_level};
+use tandem_common::{Context, Error, ErrorKind, HistoryId, IndexUuid, Result};
 use tandem_indices::history::deltas::read_lineage;
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
@@ -264,7 +264,7 @@ pub fn command(state: &ClusterState, here: &IndexMetadata, request: &StartReques
         delta_id: rng::next_u64(),
         roles: request.roles.clone(),
         leader_policy: leader_policy(leader.answer),
-        leader_position: crate::lineage::read(state, &leader.answer.position),
+        leader_position: crate::lineage::read(&leader.answer.position),
     })
 }
 
@@ -319,7 +319,7 @@ pub(crate) async fn plan(
             (true, true) => shards.push(shard),
             (true, false) => return Ok(None),
             (false, _) if gone => return Err(history_gone(&follower.name)),
-            (false, _) => return Err(diverged_error(&follower.name, state.feature_level)),
+            (false, _) => return Err(diverged_error(&follower.name)),
         }
     }
     Ok(Some(wanted(shards, leader)))
@@ -340,11 +340,10 @@ pub(crate) fn history_gone(index: &str) -> Error {
     }
 }
 
-fn diverged_error(index: &str, level: u32) -> Error {
-    let exception = if level < feature_level::KEPT_DELETIONS { ", unless a shard shares no history with its leader" } else { "" };
+fn diverged_error(index: &str) -> Error {
     Error::illegal_argument(format!(
         "The leader of {index} has lost operations that were replicated, or was put back to an older state. Promote the follower to keep \
-         them. Or use force_resume=true to take over the leader's state; what is dropped here is saved{exception}."
+         them. Or use force_resume=true to take over the leader's state; what is dropped here is saved."
     ))
 }
 

@@ -7,7 +7,7 @@ use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::requests::copy_stats;
 use tandem_api::retired::{PurgeRetiredRequest, RestoreRetiredRequest};
-use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, feature_level, log, pattern};
+use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, log, pattern};
 use tandem_indices::ShardKey;
 use tandem_indices::disk_usage::bytes_under;
 use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
@@ -95,12 +95,6 @@ pub async fn highest_op_terms(services: &CcrServices, context: &Context, uuids: 
     let copies = copy_stats(services, context, uuids.clone()).await;
     let highest = |uuid: &IndexUuid| copies.values().filter(|copy| copy.uuid == *uuid).filter_map(|copy| copy.last_op_term).max();
     uuids.iter().map(|uuid| (uuid.clone(), highest(uuid).unwrap_or(PrimaryTerm(0)))).collect()
-}
-
-/// Returns the op terms that a command needs to keep these followers as deleted. Empty below feature level 11.
-pub async fn op_terms(services: &CcrServices, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<IndexUuid, PrimaryTerm> {
-    let is_kept = services.cluster.state().feature_level >= feature_level::KEPT_DELETIONS;
-    highest_op_terms(services, context, if is_kept { uuids } else { Vec::new() }).await
 }
 
 fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, id: &IndexUuid) -> Result<&'a Retired> {

@@ -122,7 +122,6 @@ pub async fn pause(cluster: &ClusterService, context: &Context, request: RuleReq
 /// The cluster is read-only; `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn resume_afresh(cluster: &ClusterService, context: &Context, rule: &FollowRule) -> Result<()> {
-    // No rule has a position below feature level 11.
     let forgets_position = cluster.state().position_of_rule(rule).is_some();
     if !rule.paused && !forgets_position {
         return Ok(());

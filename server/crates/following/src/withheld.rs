@@ -1,8 +1,8 @@
 //! The aliases of a leader index that its follower outside a group cannot have yet, because another index of this cluster is in the way.
 
 use std::collections::BTreeMap;
+use tandem_common::IndexUuid;
 use tandem_common::settings::catalogue::{RESIZE_SOURCE_NAME, RESIZE_SOURCE_UUID};
-use tandem_common::{IndexUuid, feature_level};
 use tandem_state::command::StartReplication;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
@@ -11,7 +11,7 @@ type Withheld = BTreeMap<String, IndexUuid>;
 
 /// Returns the aliases of `leader` that are the names of indices here. Pure.
 pub(crate) fn by_names(state: &ClusterState, leader: &IndexMetadata) -> Withheld {
-    let aliases = leader.aliases.keys().filter(|_| state.feature_level >= feature_level::REPLACEMENTS);
+    let aliases = leader.aliases.keys();
     aliases.filter_map(|alias| Some((alias.clone(), state.indices.get(alias)?.uuid.clone()))).collect()
 }
 
@@ -19,7 +19,7 @@ pub(crate) fn by_names(state: &ClusterState, leader: &IndexMetadata) -> Withheld
 /// both, every document would count twice. Pure.
 pub(crate) fn of(state: &ClusterState, connection: &str, leader: &IndexMetadata, gained: &[&String]) -> Withheld {
     let mut withheld = by_names(state, leader);
-    for alias in gained.iter().filter(|_| state.feature_level >= feature_level::REPLACEMENTS) {
+    for alias in gained {
         let source = state.alias(alias).into_iter().find(|index| is_halted_source(state, connection, leader, index));
         withheld.extend(source.map(|source| (String::clone(alias), source.uuid.clone())));
     }

@@ -35,27 +35,6 @@ pub fn is_loosely_written(key: &str, value: &Value) -> bool {
     }
 }
 
-/// Names the first part of the JSON of a mapping that releases below feature level 11 cannot parse: a field name that ends in a dot, or a
-/// parameter that [`is_loosely_written`].
-pub fn level_11_spelling(body: &Value) -> Option<String> {
-    find_in_fields(body, |definition| {
-        if let Some((key, value)) = definition.as_object()?.iter().find(|(key, value)| is_loosely_written(key, value)) {
-            return Some(format!("the value [{value}] of [{key}]"));
-        }
-        let name = definition["properties"].as_object()?.keys().find(|name| name.ends_with('.'))?;
-        Some(format!("the field name [{name}]"))
-    })
-}
-
-/// Names the first field in the JSON of a template's mapping from which a release below feature level 11 could make no working index.
-pub fn level_11_template_field(body: &Value) -> Option<String> {
-    let root = body.get("_doc").unwrap_or(body);
-    let mut names = root["properties"].as_object().into_iter().flat_map(|properties| properties.keys());
-    let has_nested = || find_in_fields(root, |definition| (definition["type"] == "nested").then(String::new)).is_some();
-    let fatal = names.find(|name| name.starts_with('-') || name.as_str() == "_primary_term" || (name.as_str() == "_root" && has_nested()));
-    fatal.map(|name| format!("the field name [{name}]")).or_else(|| level_11_spelling(root))
-}
-
 /// Names the first part of the JSON of a mapping that needs feature level 12. A dynamic template counts only when it adds a field.
 pub fn level_12_feature(body: &Value) -> Option<String> {
     let mut pending = vec![body.get("_doc").unwrap_or(body)];
@@ -111,48 +90,6 @@ impl Mapping {
         }
         if has_feature { level_12_feature(&self.to_json()) } else { None }
     }
-
-    /// Names the first field that needs feature level 11, unless it needs that in `known` already. Earlier releases cannot open an index
-    /// with such a field, lose its doc values, or mistake it for a field of their own.
-    pub fn level_11_field(&self, known: &Mapping) -> Option<String> {
-        self.added_field(known, Self::needs_level_11)
-    }
-
-    /// As [`Self::level_11_fatal_field`], unless the field is fatal in `known` already.
-    pub fn level_11_added_fatal_field(&self, known: &Mapping) -> Option<String> {
-        self.added_field(known, Self::is_fatal_below_level_11)
-    }
-
-    fn added_field(&self, known: &Mapping, is_sought: fn(&Mapping, &LeafField) -> bool) -> Option<String> {
-        let is_known = |leaf: &&LeafField| known.field(&leaf.path).is_some_and(|(_, same)| is_sought(known, same));
-        let leaf = self.leaves.iter().filter(|leaf| is_sought(self, leaf)).find(|leaf| !is_known(leaf))?;
-        Some(described(leaf))
-    }
-
-    /// Names the first field that can fail a shard below feature level 11. The other fields of that level only lose their doc values.
-    pub fn level_11_fatal_field(&self) -> Option<String> {
-        self.leaves.iter().find(|leaf| self.is_fatal_below_level_11(leaf)).map(described)
-    }
-
-    fn needs_level_11(&self, leaf: &LeafField) -> bool {
-        let has_no_column = leaf.path.contains('\0') || leaf.path.len() > PLAIN_PATH_BYTES_MAX;
-        (has_no_column && leaf.is_in_index()) || self.is_fatal_below_level_11(leaf)
-    }
-
-    /// tantivy panics on a name that begins with a dash, and on one that is added twice: as a leaf, and as a metadata field.
-    fn is_fatal_below_level_11(&self, leaf: &LeafField) -> bool {
-        let is_fatal = match &*leaf.path {
-            "_primary_term" => true,
-            "_root" => !self.nested_paths().is_empty(),
-            path => path.starts_with('-'),
-        };
-        is_fatal && leaf.is_in_index()
-    }
-}
-
-fn described(leaf: &LeafField) -> String {
-    let start: String = leaf.path.chars().take(100).collect();
-    format!("the field name [{}]", start.replace('\0', "\\0"))
 }
 
 #[cfg(test)]
@@ -160,35 +97,6 @@ mod tests {
     use super::*;
     use crate::MappingRules;
     use serde_json::json;
-
-    #[test]
-    fn a_field_name_is_new_only_if_earlier_releases_mishandle_it() {
-        let (long, nested) = (json!({"type": "long"}), json!({"type": "nested"}));
-        for (properties, is_new) in [
-            (json!({"-a": long}), true),
-            (json!({"-a.b": long}), true),
-            (json!({"a.b\0": long}), true),
-            (json!({"a".repeat(40_000): {"properties": {"b".repeat(40_000): long}}}), true),
-            (json!({"_primary_term": long}), true),
-            (json!({"_root": long, "n": nested}), true),
-            (json!({"_root": long, "a.-b": long, "a-": long, "a._primary_term": long}), false),
-            (json!({"-a": {"type": "long", "index": false, "doc_values": false}, "-b": {"type": "object"}}), false),
-        ] {
-            let mapping = Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap();
-            assert_eq!(mapping.level_11_field(&Mapping::default()).is_some(), is_new, "{properties}");
-            assert_eq!(mapping.level_11_field(&mapping), None);
-        }
-    }
-
-    #[test]
-    fn a_name_that_only_loses_its_doc_values_is_not_fatal() {
-        for (name, is_fatal) in [("-a", true), ("_primary_term", true), ("a\0", false), ("_root", false), ("a.-b", false)] {
-            let body = json!({"properties": {name: {"type": "long"}}});
-            let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
-            assert_eq!(mapping.level_11_fatal_field().is_some(), is_fatal, "{name}");
-            assert_eq!(level_11_template_field(&body).is_some(), is_fatal, "{name}");
-        }
-    }
 
     #[test]
     fn a_loosely_written_parameter_is_refused_in_a_command_as_earlier_releases_refuse_it() {
@@ -200,7 +108,6 @@ mod tests {
             let body = json!({"properties": {"a": field}});
             assert!(Mapping::parse(&body, &MappingRules::default()).is_ok(), "{body}");
             assert_eq!(Mapping::parse(&body, &MappingRules::of_command(&tandem_common::Settings::new())).is_err(), is_loose, "{body}");
-            assert_eq!(level_11_spelling(&body).is_some(), is_loose, "{body}");
         }
     }
 
@@ -215,11 +122,5 @@ mod tests {
         ] {
             assert_eq!(level_3_feature(&body).is_some(), is_found, "{body}");
         }
-    }
-
-    #[test]
-    fn a_template_with_nested_objects_cannot_have_a_field_named_root() {
-        let body = json!({"properties": {"_root": {"type": "long"}, "a": {"properties": {"n": {"type": "nested"}}}}});
-        assert_eq!(level_11_template_field(&body).as_deref(), Some("the field name [_root]"));
     }
 }

@@ -35,10 +35,7 @@ mod timestamp;
 pub use capabilities::FieldCapability;
 pub use derived::{DerivedField, DerivedFields};
 pub use document::DocumentLimits;
-pub use feature_level::{
-    PLAIN_PATH_BYTES_MAX, is_loosely_written, level_3_feature, level_11_spelling, level_11_template_field, level_12_feature,
-    plugin_analyzers,
-};
+pub use feature_level::{PLAIN_PATH_BYTES_MAX, is_loosely_written, level_3_feature, level_12_feature, plugin_analyzers};
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
 pub use rules::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, MappingRules};

@@ -3,7 +3,6 @@
 use crate::observations::Links;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_common::feature_level;
 use tandem_state::groups::Group;
 use tandem_state::synchronous::PartState;
 use tandem_state::view::SynchronousState;
@@ -67,12 +66,11 @@ pub(crate) fn assess(state: &ClusterState, group: &Group, links: &Links) -> Opti
 
     let times = states.iter().filter(|(own, _)| own.as_str() == weakest.as_str()).map(|(_, since)| *since);
     let since = if weakest == PartState::Complete { times.max() } else { times.min() };
-    let has_alone_after = group.options.synchronous && state.feature_level >= feature_level::GROUP_ALONE_AFTER;
     Some(GroupSynchronous {
         state: weakest,
         weakest: SynchronousState::new(weakest, since),
         incomplete,
-        alone_after: has_alone_after.then_some(group.options.alone_after.limit),
+        alone_after: group.options.synchronous.then_some(group.options.alone_after.limit),
         reason: links.is_replaced.then(|| format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name)),
         is_connected: (!group.is_followed()).then_some(links.disconnected.is_empty()),
         waiting_writes: (!group.is_followed()).then_some(links.waiting_writes),

@@ -149,7 +149,7 @@ impl Repository {
     /// Keeps a folder that has held a snapshot from being made anew, also on a node that has never seen it.
     fn note_use(&self, state: &ClusterState) {
         if !self.readonly {
-            self.store.set_used(state.snapshots.used_locations(&self.name, state.feature_level));
+            self.store.set_used(state.snapshots.used_locations(&self.name));
         }
     }
 

@@ -133,24 +133,11 @@ impl IndexMetadata {
         self.mapping = mapping.with_rules_of(&self.mapping).into_shared();
     }
 
-    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping, or would make other
-    /// tokens for it.
+    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping.
     ///
     /// # Errors
     /// The mapping needs a higher level. Followers of every release pause on this error.
     pub fn check_follower_level(&self, level: u32) -> Result<()> {
-        self.refuse_field(level, Mapping::level_11_fatal_field)
-    }
-
-    /// As [`Self::check_follower_level`], for a copy of the files. They may hold a field under a name by which the follower cannot find it.
-    ///
-    /// # Errors
-    /// The mapping needs a higher level.
-    pub fn check_copy_level(&self, level: u32) -> Result<()> {
-        self.refuse_field(level, |mapping| mapping.level_11_field(&Mapping::default()))
-    }
-
-    fn refuse_field(&self, level: u32, find: fn(&Mapping) -> Option<String>) -> Result<()> {
         if self.is_staged() && level < feature_level::ALTER {
             let name = crate::alter::final_name(&self.name);
             return Err(Error::illegal_argument(format!(
@@ -164,10 +151,9 @@ impl IndexMetadata {
                 feature_level::COMPACT_VECTORS
             )));
         }
-        let level_12 = if level < feature_level::MAPPINGS_AFTER_3_1 { self.mapping.level_12_feature() } else { None };
-        let needed = if level_12.is_some() { feature_level::MAPPINGS_AFTER_3_1 } else { feature_level::FIELD_NAMES };
-        let field = level_12.or_else(|| if level < needed { find(&self.mapping) } else { None });
-        let Some(field) = field.or_else(|| self.tokens_unknown_at(level)) else { return Ok(()) };
+        let needed = feature_level::MAPPINGS_AFTER_3_1;
+        let unknown = if level < needed { self.mapping.level_12_feature() } else { None };
+        let Some(field) = unknown else { return Ok(()) };
         Err(Error::illegal_argument(format!(
             "[{}] cannot be followed until all nodes of the follower cluster are upgraded: {field} requires feature level [{needed}]",
             self.name

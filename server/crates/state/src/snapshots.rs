@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tandem_common::settings::parse_bool;
-use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings, feature_level};
+use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
 
 /// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
 pub const RESTORED_HISTORY_PREFIX: &str = "restored-";
@@ -268,15 +268,13 @@ impl Snapshots {
     }
 
     /// Returns the locations that the repository `name` must not make anew, as they were spelled. Its own counts even if it was registered
-    /// with another location since, which may be the same folder. `level` is the feature level of the cluster.
-    pub fn used_locations(&self, name: &str, level: u32) -> UsedLocations {
+    /// with another location since, which may be the same folder.
+    pub fn used_locations(&self, name: &str) -> UsedLocations {
         let binding = |folders: &BTreeMap<String, String>| -> Vec<String> {
             let binding = folders.iter().filter(|(user, location)| user.as_str() == name || self.is_registered_at(user, location));
             binding.map(|(_, location)| location.clone()).collect()
         };
-        let in_doubt =
-            if level < feature_level::USED_FOLDERS { binding(&self.folders_in_doubt()) } else { binding(&self.inherited_folders) };
-        UsedLocations { known: binding(&self.used_folders), in_doubt }
+        UsedLocations { known: binding(&self.used_folders), in_doubt: binding(&self.inherited_folders) }
     }
 
     /// Returns the locations that may have been filled below feature level 11, by name. The state then says only whether the cluster has

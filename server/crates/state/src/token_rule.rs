@@ -1,4 +1,4 @@
-//! Where the rule for tokens of an index matters, and keeps the index from clusters that know only the original rule.
+//! Where the rule for tokens of an index matters.
 
 use crate::IndexMetadata;
 use std::collections::BTreeSet;
@@ -15,15 +15,6 @@ impl IndexMetadata {
         let mut found = revised_components(&self.settings, names.map(String::as_str));
         found.extend(has_synonyms_after_stacking(&self.settings).then_some("synonym"));
         found
-    }
-
-    /// Names a component for which a cluster of this feature level would make other tokens than the index has.
-    pub(crate) fn tokens_unknown_at(&self, level: u32) -> Option<String> {
-        let rule = self.mapping.token_rule();
-        if rule.at_level(level) == rule {
-            return None;
-        }
-        self.revised_components().first().map(|component| format!("the new form of [{component}]"))
     }
 }
 

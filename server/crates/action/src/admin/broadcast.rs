@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Context, Error, NodeId, Result, feature_level};
+use tandem_common::{Context, Error, NodeId, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ShardRouting};
 
@@ -155,8 +155,7 @@ async fn refresh_joining(
     let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
     let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
     let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());
-    let knows_request = |node: &&NodeId| state.nodes.get(*node).is_some_and(|node| node.feature_level >= feature_level::REFRESH_IN_SYNC);
-    let Some(node) = primary.filter(|_| copies.iter().any(is_joining)).filter(knows_request) else { return Ok(()) };
+    let Some(node) = primary.filter(|_| copies.iter().any(is_joining)) else { return Ok(()) };
     let refreshed = ask(services, context, node, RefreshInSync(index.uuid.clone(), number), context.remaining()).await;
     refreshed.map_err(|error| ShardFailure {
         shard: number,

@@ -6,8 +6,8 @@ use crate::{Services, certificates};
 use serde_json::Value;
 use tandem_cluster::transport::{check_remotes, check_rest_remotes};
 use tandem_common::settings::catalogue::{
-    ALLOWED_REQUEST_FORWARDERS, CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE,
-    STANDBY_ALLOWED_CLUSTERS, all, scope_of, warnings,
+    CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, STANDBY_ALLOWED_CLUSTERS, all, scope_of,
+    warnings,
 };
 use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::units::format_time;
@@ -80,10 +80,6 @@ async fn change(services: &Services, context: &Context, body: Value, obeys_block
         refuse_static(settings, name)?;
         check_backpressure(settings)?;
         check_cluster(settings, name)?;
-        if settings.get(ALLOWED_REQUEST_FORWARDERS.key).is_some() {
-            let feature = format!("[{ALLOWED_REQUEST_FORWARDERS}]");
-            services.cluster.state().require_feature_level(feature_level::FORWARDED_REQUESTS, &feature)?;
-        }
         if let Some((key, _)) = settings.iter().find(|(key, _)| key.starts_with("search.insights.") && !key.contains('*')) {
             services.cluster.state().require_feature_level(feature_level::HISTORY_AND_TOP_QUERIES, &format!("[{key}]"))?;
         }

@@ -229,7 +229,6 @@ impl NewIndex<'_> {
         }
         let command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
         super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
-        super::synonym_level::check(state, &command.settings)?;
         Ok(command)
     }
 

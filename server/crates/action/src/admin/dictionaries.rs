@@ -19,7 +19,7 @@ pub async fn check(services: &Services, context: &Context, settings: &Settings, 
     if probes.is_empty() {
         return Ok(());
     }
-    rule.at_level(state.feature_level).mark(&mut probes);
+    rule.mark(&mut probes);
     let asked = state.nodes.values().filter(|node| node.is_data()).map(async |node| {
         let built = ask(services, context, &node.id, BuildAnalyzers(probes.clone()), context.remaining()).await;
         verdict(&node.name, built)

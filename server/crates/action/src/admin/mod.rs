@@ -22,7 +22,6 @@ pub mod resolve_index;
 pub mod scripts;
 pub mod search_pipelines;
 mod shown_mapping;
-pub mod synonym_level;
 pub mod template_body;
 pub mod template_json;
 pub mod templates;

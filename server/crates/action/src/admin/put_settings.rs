@@ -16,7 +16,7 @@ use tandem_common::{Context, Error, Result, Settings, pattern};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_state::command::{Command, UpdateIndexSettings};
 use tandem_state::resolve::{self, IndexNames, Purpose};
-use tandem_state::{ClusterState, IndexMetadata, IndexState, settings};
+use tandem_state::{IndexMetadata, IndexState, settings};
 
 /// Updates the settings of every matching index. For callers that do not change the synchronous followers.
 #[tandem_common::boxed]
@@ -74,7 +74,7 @@ pub fn check(
     }
     if changes.iter().any(|(key, _)| key.starts_with(INDEX_ANALYSIS.prefix()) || key.starts_with(INDEX_SIMILARITY.prefix())) {
         for index in &found {
-            check_analysis(&state, index, &changes, preserve_existing)?;
+            check_analysis(index, &changes, preserve_existing)?;
         }
     }
     context.warnings.extend(warnings(&changes));
@@ -118,12 +118,11 @@ pub async fn commit(services: &Services, context: &Context, update: UpdateIndexS
 }
 
 /// Rejects changes that make an analyzer invalid or remove one that the mapping uses, because the index could then not be opened.
-fn check_analysis(state: &ClusterState, index: &IndexMetadata, changes: &Settings, preserve_existing: bool) -> Result<()> {
+fn check_analysis(index: &IndexMetadata, changes: &Settings, preserve_existing: bool) -> Result<()> {
     let (base, over) = if preserve_existing { (changes, &*index.settings) } else { (&*index.settings, changes) };
     let mut changed = base.clone();
     changed.apply(over);
     AnalyzerRegistry::new(&changed)?;
-    super::synonym_level::check(state, &changed)?;
     Mapping::parse(&index.mapping.to_json(), &MappingRules::from_settings(&changed)).map(drop)
 }
 

@@ -164,7 +164,6 @@ pub async fn execute(services: &Services, context: &Context, request: ResizeRequ
     };
     check_shards(request.kind, sources, shards)?;
     let mut settings = request.settings(source, &own, shards)?;
-    super::synonym_level::check(&state, &settings)?;
     index_names::refuse_taken(&state, &request.target)?;
     create_index::refuse_backing_name(&state, &request.target)?;
     Resize::check_source(&state, source)?;

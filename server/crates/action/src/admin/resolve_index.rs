@@ -5,7 +5,6 @@ use crate::read::contexts::remote;
 use crate::streams::data_streams::{self, Streams};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use tandem_common::{Context, Result, join_all, log, pattern};
 use tandem_security::access;
 use tandem_state::IndexState;
@@ -38,17 +37,6 @@ pub struct Resolved {
 }
 
 impl Resolved {
-    /// Returns the result for indices of which nothing is known but that they are open.
-    pub(crate) fn of_open(names: &[Arc<str>]) -> Self {
-        let open = |name: &Arc<str>| ResolvedIndex {
-            name: name.to_string(),
-            aliases: Vec::new(),
-            attributes: vec!["open".to_owned()],
-            data_stream: None,
-        };
-        Self { indices: names.iter().map(open).collect(), ..Self::default() }
-    }
-
     /// Adds the names of another cluster that `is_allowed` passes. As in OpenSearch, only the name of each entry gets the cluster's alias.
     fn add_remote(&mut self, alias: &str, theirs: Self, is_allowed: impl Fn(&str) -> bool) {
         let qualified = |name: &str| Some(format!("{alias}:{name}")).filter(|name| is_allowed(name));

@@ -1,6 +1,6 @@
 //! `indices:admin/index_template/*`, `cluster:admin/component_template/*`, `indices:admin/template/*`: index templates.
 
-use super::{Acknowledged, synonym_level, template_body};
+use super::{Acknowledged, template_body};
 use crate::Services;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use tandem_common::{Context, Error, Result, Settings, budget, pattern};
 use tandem_mapping::{Mapping, MappingRules, compose};
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteTemplates, NewTemplate, PutTemplate, TemplateKind};
-use tandem_state::{AliasMetadata, ClusterState, IndexTemplate, Layers, LegacyTemplate, Templates, resolve, settings};
+use tandem_state::{AliasMetadata, IndexTemplate, Layers, LegacyTemplate, Templates, resolve, settings};
 
 /// The result of a template simulation.
 #[derive(Clone, Debug, PartialEq)]
@@ -172,24 +172,6 @@ fn review_settings(context: &Context, present: &Templates, PutTemplate { name, t
     new.map_or(Ok(()), |new| settings::check_time_bounds(new, old))
 }
 
-/// Refuses a change after which a composable template could make no index until all nodes are upgraded. The analyzers of a legacy template
-/// are checked only when an index is made from it.
-///
-/// # Errors
-/// The synonyms need a higher feature level than the cluster has.
-pub fn check_synonyms(state: &ClusterState, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
-    match template {
-        NewTemplate::Composable(new) => synonym_level::check(state, &state.templates.layers_of(new).settings),
-        NewTemplate::Component(new) => {
-            let mut changed = Templates::clone(&state.templates);
-            changed.components.insert(name.clone(), Arc::new(new.clone()));
-            let mut users = changed.composable.values().filter(|composed| composed.components().contains(name));
-            users.try_for_each(|user| synonym_level::check(state, &changed.layers_of(user).settings))
-        }
-        NewTemplate::Legacy(_) => Ok(()),
-    }
-}
-
 /// Warns if a legacy and a composable template match the same index names, because only the composable one applies.
 fn overlap_warning(present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Option<String> {
     let (kind, patterns, theirs, others, outcome): (_, _, _, Vec<(&String, &Vec<String>)>, _) = match template {
@@ -221,7 +203,6 @@ async fn put(services: &Services, context: &Context, command: PutTemplate) -> Re
     let present = get(&services.cluster);
     alias_names(&present, &command).iter().try_for_each(|alias| access::require_alias_name(&services.access, context, alias))?;
     review_settings(context, &present, &command)?;
-    check_synonyms(&services.cluster.state(), &command)?;
     context.warnings.extend(overlap_warning(&present, &command));
     resolve::refuse_read_only(&services.cluster.state())?;
     services.cluster.submit(context, Command::PutTemplate(command)).await?;

@@ -20,7 +20,7 @@ use tandem_common::build::Build;
 use tandem_common::env::machine::MachineStats;
 use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
-use tandem_common::{Context, NodeId, Result, blocking, feature_level};
+use tandem_common::{Context, NodeId, Result, blocking};
 use tandem_indices::history::reads::Readers;
 use tandem_ingest::reports::{IngestStatsJson, SearchPipelinesStatsJson};
 use tandem_shard::ShardStats;
@@ -159,9 +159,6 @@ pub type NodeStatsResult = (NodeDescription, Result<NodeStats>);
 /// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
-    if services.cluster.state().feature_level < feature_level::STATS_WITHOUT_SHARDS {
-        return with_shards(services, context, filter).await;
-    }
     let (nodes, mut asked) = (nodes::pick(&services.cluster, filter), Vec::new());
     for node in &nodes {
         asked.push(ask(services, context, &node.id, GetNodeStatsWithoutShards, STATS_TIMEOUT));

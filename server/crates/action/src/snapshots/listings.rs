@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Reconciler, Result, feature_level, log};
+use tandem_common::{Reconciler, Result, log};
 use tandem_state::ClusterState;
 use tandem_state::command::snapshots::SnapshotCommand;
 
@@ -104,7 +104,7 @@ async fn keep_listing(services: Services, name: String) {
 /// Tells the cluster of a folder with snapshots that another cluster or an earlier release has taken.
 async fn note_used_folder(services: &Services, state: &ClusterState, name: &str) {
     let Some(location) = state.snapshots.repositories.get(name).and_then(|metadata| metadata.folder()) else { return };
-    if state.feature_level < feature_level::USED_FOLDERS || state.snapshots.is_used_folder(location) {
+    if state.snapshots.is_used_folder(location) {
         return;
     }
     if let Err(error) = jobs::commit(services, SnapshotCommand::NoteUsedFolder(name.to_owned(), location.to_owned())).await {

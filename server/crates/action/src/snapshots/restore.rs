@@ -4,7 +4,6 @@ use super::restore_plan::{Selected, select, settings_of};
 use super::{completion, restrictions, submit, with_time};
 use crate::Services;
 use crate::admin::create_index::check_version;
-use crate::admin::synonym_level;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
@@ -98,7 +97,6 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         if *name != selected.name || !state.indices.contains_key(name) {
             compared.push((Arc::new(IndexMetadata { name: selected.name.clone(), aliases, ..index.clone() }), index.clone()));
         }
-        synonym_level::check(&state, &index.settings)?;
         // The shards must open. A field that the index kept without indexing it does not make its backup useless.
         let mapping = Arc::clone(&index.mapping);
         blocking::run(move || ShardSchema::check(&mapping, &mapping)).await?;

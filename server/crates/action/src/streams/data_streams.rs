@@ -2,7 +2,7 @@
 
 use crate::Services;
 use crate::admin::create_index::{self, NewIndex};
-use crate::admin::{Acknowledged, delete_index, synonym_level, vector_format};
+use crate::admin::{Acknowledged, delete_index, vector_format};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -64,7 +64,6 @@ pub(crate) fn backing_index(state: &ClusterState, stream: &str, generation: u64,
     layers.mappings.insert(0, below);
     layers.mappings.push(above);
     layers.settings.set(INDEX_HIDDEN.key, "true");
-    synonym_level::check(state, &layers.settings)?;
     NewIndex { name: &name, provided_name: &name, body: &Value::Null }.on_layers(layers)
 }
 

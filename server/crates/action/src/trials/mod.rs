@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_state::DiscoveryNode;
 use tandem_state::preflight::Nodes;
 
@@ -83,11 +83,10 @@ crate::requests! {
 /// Runs trials, each on the nodes that would do its work.
 ///
 /// # Errors
-/// A node runs an earlier release, or does not finish in time.
+/// A node does not finish in time.
 #[tandem_common::boxed]
 pub async fn run(services: &Services, context: &Context, trials: &[Trial]) -> Result<Failures> {
     let (state, here) = (services.cluster.state(), services.cluster.local_node());
-    state.require_feature_level(feature_level::TRIALS, "trials")?;
     let mut asked = Vec::new();
     for node in state.nodes.values() {
         let trials = trials.iter().filter(|trial| trial.kind.nodes().has(node, here)).cloned().collect();
@@ -118,7 +117,6 @@ pub async fn run(services: &Services, context: &Context, trials: &[Trial]) -> Re
 #[tandem_common::boxed]
 pub async fn of_settings(services: &Services, context: &Context) -> Result<BTreeSet<Trial>> {
     let state = services.cluster.state();
-    state.require_feature_level(feature_level::TRIALS, "trials")?;
     let mut asked = Vec::new();
     for node in state.nodes.values() {
         if Nodes::Serving.has(node, services.cluster.local_node()) {

@@ -148,7 +148,6 @@ async fn await_coverage(services: &CcrServices, context: &Context, request: &Res
 
 /// Refuses what is wrong whatever the archive holds.
 fn check(state: &ClusterState, request: &RestoreRequest) -> Result<()> {
-    state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
     resolve::refuse_read_only(state)?;
     if request.mark.is_some() && request.timeline.is_none() {
         return Err(Error::illegal_argument("[mark] needs its [timeline]"));

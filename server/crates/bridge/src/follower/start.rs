@@ -9,7 +9,7 @@ use std::time::Duration;
 use tandem_action::admin::vector_format;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
-use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
+use tandem_common::{Context, Error, PrimaryTerm, Result, poll_until};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::drain::LOOK_INTERVAL;
 use tandem_following::{CcrServices, analysis, mapping_trial, overrides, roles};
@@ -75,7 +75,7 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
     let mut start = api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index);
     vector_format::choose(services, context, &mut start.index).await;
-    Ok(StartReplication { own_history: state.feature_level >= feature_level::OWN_HISTORY, rest: Some(rest), ..start })
+    Ok(StartReplication { own_history: true, rest: Some(rest), ..start })
 }
 
 /// A copy that is closing names no history. Only a leader that names none twice is taken to have none.

@@ -10,20 +10,15 @@ use crate::follower::lists;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_action::admin::{open_close, put_settings};
+use tandem_common::Result;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
-use tandem_common::{Result, feature_level};
 use tandem_state::migration::Phase;
 use tandem_state::resolve::IndexNames;
 use tandem_state::{IndexMetadata, IndexState};
 
-/// Below this level the ledger is dropped, and with it which indices were closed.
-fn can_reopen(work: &Work<'_>) -> bool {
-    work.services.cluster.state().feature_level >= feature_level::MIGRATION_PATTERN
-}
-
 /// Whether an index is closed, and is left as it is until it is opened or rolled back.
 pub(super) fn waits(work: &Work<'_>, index: &IndexMetadata) -> bool {
-    index.state != IndexState::Open && work.migration.phase == Phase::Moved && can_reopen(work)
+    index.state != IndexState::Open && work.migration.phase == Phase::Moved
 }
 
 fn named(names: Vec<String>) -> IndexNames {
@@ -43,7 +38,7 @@ async fn put_block(work: &Work<'_>, names: Vec<String>, block: Value) -> Result<
 pub(super) async fn open_here(work: &mut Work<'_>) -> Result<bool> {
     let mut closed = selected(&work.services.cluster.state(), work.migration);
     closed.retain(|index| index.state != IndexState::Open);
-    if closed.is_empty() || !can_reopen(work) {
+    if closed.is_empty() {
         return Ok(true);
     }
     let noted = work.migration.ledger.reopened.len();

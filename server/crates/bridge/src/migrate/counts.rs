@@ -13,7 +13,7 @@ use crate::push::{self, CountDocuments};
 use crate::{Connection, Method};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::{Error, ErrorClass, Result, feature_level, planted};
+use tandem_common::{Error, ErrorClass, Result, planted};
 use tandem_following::changes::ask_primaries;
 use tandem_state::IndexState;
 
@@ -36,10 +36,6 @@ pub(super) type Groups = BTreeMap<String, Group>;
 /// Returns what is pushed, and open in both clusters.
 pub(super) fn groups(work: &Work<'_>, old: &Survey) -> Groups {
     let (state, mut groups) = (work.services.cluster.state(), Groups::new());
-    // A node below this level cannot be asked for its count.
-    if state.feature_level < feature_level::MIGRATION_PATTERN {
-        return groups;
-    }
     for index in present(&state, work.migration) {
         // A push that has not begun has no write to send, and its target may refuse a refresh.
         let Some(found) = state.pushes.get(&index.uuid).filter(|found| !push::has_not_begun(found)) else { continue };

@@ -11,7 +11,7 @@ use crate::Method;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tandem_common::{Result, feature_level};
+use tandem_common::Result;
 use tandem_state::IndexMetadata;
 use tandem_state::migration::{FENCE_RECORD, MigratedIndex};
 
@@ -35,10 +35,6 @@ pub(super) fn settle(work: &mut Work<'_>, old: &Survey) {
 /// Announces those of the indices that are new and that the old cluster lacks, and returns their names. They are created once that is committed.
 pub(super) fn announce(work: &mut Work<'_>, old: &Survey, indices: &[Arc<IndexMetadata>]) -> BTreeSet<String> {
     let mut announced = BTreeSet::new();
-    // Below this level the ledger is dropped.
-    if work.services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
-        return announced;
-    }
     for index in indices {
         let is_new = !work.migration.has(index) && !old.contains_key(&index.name) && !closed::waits(work, index);
         if is_new && work.migration.ledger.creating.insert(index.name.clone(), index.uuid.clone()).as_ref() != Some(&index.uuid) {

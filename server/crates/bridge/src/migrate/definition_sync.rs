@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::admin::{scripts, search_pipelines, template_json, templates};
 use tandem_action::{Services, ingest};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, ErrorClass, Result, feature_level};
+use tandem_common::{Context, ErrorClass, Result};
 use tandem_following::CcrServices;
 use tandem_mapping::TIMESTAMP_FIELD;
 use tandem_state::command::TemplateKind;
@@ -111,14 +111,12 @@ pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<Stri
     let mut items = definitions::judge_found(work.services, version, listing.found.clone(), is_wanted, no_policy);
     let state = work.services.cluster.state();
     waves::keep_own_definitions(&state, work.migration, &mut items);
-    if state.feature_level >= feature_level::MIGRATION_PATTERN {
-        let (here, mut gone) = (Definitions::of_cluster(&state), gone(&listing, &work.migration.ledger.copied));
-        gone.retain(|(kind, name)| can_delete(&here, *kind, name));
-        let changed: Vec<&Item> = items.iter().filter(|item| item.verdict != Verdict::Refused && !is_stored(&here, item)).collect();
-        step.definitions = definition_commands::of(&work.context, &state.templates, &gone, &changed);
-        // A step applies its commands unchecked, also on nodes of an earlier release.
-        step.definitions.retain(|command| command.check_feature_level(&state).is_ok());
-    }
+    let (here, mut gone) = (Definitions::of_cluster(&state), gone(&listing, &work.migration.ledger.copied));
+    gone.retain(|(kind, name)| can_delete(&here, *kind, name));
+    let changed: Vec<&Item> = items.iter().filter(|item| item.verdict != Verdict::Refused && !is_stored(&here, item)).collect();
+    step.definitions = definition_commands::of(&work.context, &state.templates, &gone, &changed);
+    // A step applies its commands unchecked, also on nodes of an earlier release.
+    step.definitions.retain(|command| command.check_feature_level(&state).is_ok());
     work.submit(step).await?;
     // What the step has passed over is tried alone, which tells the reason.
     let (services, context, migration) = (work.services, &work.context, &mut *work.migration);

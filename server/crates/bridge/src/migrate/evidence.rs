@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::units::format_time;
-use tandem_common::{IndexUuid, Result, feature_level};
+use tandem_common::{IndexUuid, Result};
 use tandem_following::verify::Difference;
 
 /// How long the verification of one index may take. That of many shards outlasts an attempt of the migration.
@@ -60,18 +60,15 @@ async fn catch_up_and_verify(work: &mut Work<'_>) -> Result<Attempt> {
         return Ok(Attempt::Waiting(String::new()));
     }
     let state = work.services.cluster.state();
-    // A stream may have got an index since the start that cannot move, and nobody has agreed to that. Below this level the ledger is
-    // dropped.
-    if !work.migration.skips_refused || state.feature_level >= feature_level::MIGRATION_PATTERN {
-        let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
-        listed.retain(|name, one| !work.migration.ledger.skipped.contains(&Item::subject_of_index(name, &one.uuid)));
-        if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
-            return Err(failed(format!("index [{name}]: {reason}")));
-        }
-        listed.retain(|name, _| work.migration.indices.contains_key(name) && state.data_stream_of(name).is_none());
-        if let Some((name, stream)) = listed.iter().find_map(|(name, listed)| Some((name, listed.stream.as_ref()?))) {
-            return Err(failed(format!("[{name}] backs the data stream [{stream}] there, but not here; reindex it, or exclude it")));
-        }
+    // A stream may have got an index since the start that cannot move, and nobody has agreed to that.
+    let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
+    listed.retain(|name, one| !work.migration.ledger.skipped.contains(&Item::subject_of_index(name, &one.uuid)));
+    if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
+        return Err(failed(format!("index [{name}]: {reason}")));
+    }
+    listed.retain(|name, _| work.migration.indices.contains_key(name) && state.data_stream_of(name).is_none());
+    if let Some((name, stream)) = listed.iter().find_map(|(name, listed)| Some((name, listed.stream.as_ref()?))) {
+        return Err(failed(format!("[{name}] backs the data stream [{stream}] there, but not here; reindex it, or exclude it")));
     }
     work.services.memory::<Verified>().0.lock().retain(|uuid, _| state.index_by_uuid(uuid).is_some());
     Ok(attempt)

@@ -9,8 +9,8 @@ use super::way_back::{self, present};
 use super::{doubts, fence, fenced_indices, set_aside};
 use crate::push::other_writers;
 use std::time::Duration;
+use tandem_common::Result;
 use tandem_common::env::clock;
-use tandem_common::{Result, feature_level};
 use tandem_state::migration::Phase;
 
 /// How long the last look may take.
@@ -29,10 +29,8 @@ pub(super) async fn attempt(work: &mut Work<'_>) -> Result<Attempt> {
         let doubts = looked.unwrap_or_else(|error| vec![error.to_string()]).join("; ");
         let doubt = (!doubts.is_empty()).then(|| format!("the old cluster may have writes that this one lacks: {doubts}"));
         let written = written_by_others(work);
-        // Below this level the ledger is dropped, so nobody could overrule a doubt.
-        let can_be_forced = work.services.cluster.state().feature_level >= feature_level::MIGRATION_PATTERN;
         work.migration.failure = if written.is_empty() {
-            doubt.as_ref().filter(|_| can_be_forced).map(|doubt| format!("{doubt}; mend that and finish again, or finish with [force]"))
+            doubt.as_ref().map(|doubt| format!("{doubt}; mend that and finish again, or finish with [force]"))
         } else {
             Some(format!("{}; repeat them here, resume the push, and finish again", written.join("; ")))
         };

@@ -11,7 +11,7 @@ use crate::follower;
 use crate::streams::Streams;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::{Result, feature_level, planted};
+use tandem_common::{Result, planted};
 use tandem_following::api::StartRequest;
 use tandem_state::command::{AliasChange, Command};
 use tandem_state::migration::{Migration, Phase};
@@ -45,14 +45,6 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
     staying_aliases::note(work.migration, &before, old);
     work.migration.indices.retain(|name, _| old.contains_key(name));
     super::deleted::forget_gone(&mut work.migration.ledger, old);
-    if work.services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
-        // A copy could not be restored yet, and each follower takes its own aliases.
-        let mut problems = start_missing(work, old).await?;
-        problems.extend(gone.iter().map(|index| format!("[{}] was deleted in the old cluster; stop and delete its copy", index.name)));
-        problems.extend(staying_aliases::find(work, old).await?);
-        let definitions = definition_sync::take_when_due(work, old, Step::default()).await?;
-        return Ok(Lacking { problems, definitions, held_aliases: BTreeSet::new() });
-    }
     let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| is_in_the_way(index, old));
     planted!(MigrationKeepsDeleted, deleted.clear());
     work.submit(Step { aliases: aliases_in_the_way(&before, &made_anew, old), ..Step::deleting(&made_anew) }).await?;
@@ -132,7 +124,7 @@ async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetad
 async fn keeps_its_name(work: &Work<'_>, name_there: &str, name: &str) -> Result<bool> {
     let (streams, version) = (Streams::fetch(&work.connection).await?, work.connection.version().await?);
     let state = work.services.cluster.state();
-    let renamed = streams.renamed(&state, version, &work.migration.patterns);
+    let renamed = streams.renamed(version, &work.migration.patterns);
     Ok(renamed.name_here(&state, work.connection.alias(), version, name_there).as_deref() == Some(name))
 }
 

@@ -42,7 +42,7 @@ pub(super) async fn list_with_closed(
     let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,uuid,status,health,pri.store.size{wildcards}")).await?;
     let streams = Streams::fetch(connection).await?;
     let state = services.cluster.state();
-    let renamed = streams.renamed(&state, version, patterns);
+    let renamed = streams.renamed(version, patterns);
     let names = rows.as_array().into_iter().flatten().filter_map(|row| row["index"].as_str());
     let named = names.map(|there| (backing::name_here(&state, connection.alias(), version, there), there.to_owned()));
     let replaced: BTreeMap<String, String> = named.filter(|(name, _)| renamed.name_there(name).is_some()).collect();

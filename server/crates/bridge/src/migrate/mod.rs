@@ -67,7 +67,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::workflow::{self, retry_on_conflict};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::command::{ChangeMigration, Command};
@@ -121,17 +121,7 @@ fn entering(migration: &Migration, phase: Phase) -> Migration {
     Migration { phase, since_millis: clock::wall_millis(), detail: None, ..migration.clone() }
 }
 
-/// Drops what a node of the release before would lose, while the cluster may have one.
-fn keep_readable(services: &CcrServices, migration: &mut Migration) {
-    if services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
-        migration.ledger = Ledger::default();
-    }
-}
-
-async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, mut migration: Option<Migration>) -> Result<()> {
-    if let Some(migration) = &mut migration {
-        keep_readable(services, migration);
-    }
+async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, migration: Option<Migration>) -> Result<()> {
     let change = ChangeMigration { alias: alias.to_owned(), seen, migration };
     services.cluster.submit(context, Command::Migration(Box::new(change))).await.map(drop)
 }

@@ -1,14 +1,14 @@
 //! Migrations as a workflow: what each phase does, how long it may wait, and where it retreats to.
 
 use super::step::{self, Step};
-use super::{cutover, entering, finish, following, keep_readable, rollback, store, way_back};
+use super::{cutover, entering, finish, following, rollback, store, way_back};
 use crate::Connection;
 use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::workflow::{self, ATTEMPT_LIMIT, OnError, Position, Progress, Timeout, Workflow};
-use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Result, Subject, feature_level, log};
+use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::definitions::Definitions;
@@ -44,12 +44,9 @@ impl Work<'_> {
     /// # Errors
     /// A request has changed the migration meanwhile, or this node is no longer the cluster manager.
     pub(super) async fn commit_now(&mut self) -> Result<()> {
-        // Below this level the ledger is dropped.
-        if self.services.cluster.state().feature_level >= feature_level::MIGRATION_PATTERN {
-            let migration = self.migration.clone();
-            store(self.services, &self.context, self.connection.alias(), Some(migration.revision), Some(migration)).await?;
-            self.migration.revision += 1;
-        }
+        let migration = self.migration.clone();
+        store(self.services, &self.context, self.connection.alias(), Some(migration.revision), Some(migration)).await?;
+        self.migration.revision += 1;
         Ok(())
     }
 }
@@ -140,7 +137,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
     let context = Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT);
     note_targets(&services.cluster.state(), alias, migration);
     let mut work = Work { services, context, connection, migration };
-    let attempted = match work.migration.phase {
+    match work.migration.phase {
         Phase::Following => following::keep_up(&mut work).await,
         Phase::CatchingUp => super::evidence::catch_up(&mut work).await,
         Phase::StoppingWrites => cutover::stop_writes(&mut work).await,
@@ -155,9 +152,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Phase::Finishing => finish::attempt(&mut work).await,
         Phase::RolledBack => rollback::watch(&work).await,
         Phase::Finished => Ok(Attempt::Settled),
-    };
-    keep_readable(services, work.migration);
-    attempted
+    }
 }
 
 /// Returns the phase that undoes a phase, if it can be given up.

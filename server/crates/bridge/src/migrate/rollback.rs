@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_WRITE, WAIT_FOR_ACTIVE_SHARDS};
-use tandem_common::{Context, Error, IndexUuid, Result, Subject, feature_level, planted, poll_until};
+use tandem_common::{Context, Error, IndexUuid, Result, Subject, planted, poll_until};
 use tandem_following::CcrServices;
 use tandem_following::changes::ask_primaries;
 use tandem_following::drain::{Drain, LOOK_INTERVAL, finish_writes};
@@ -185,8 +185,7 @@ async fn send_ahead(work: &mut Work<'_>, state: &ClusterState, names: &[String])
     let sent = policies::send(work).await;
     let unnamed = work.migration.ledger.refused.iter().filter(|(subject, _)| !named.contains_key(*subject));
     let reasons: Vec<String> = unnamed.map(|(subject, reason)| format!("{subject}: {reason}")).collect();
-    // Below this level the ledger is dropped, so every rollback would fail.
-    if reasons.is_empty() || state.feature_level < feature_level::MIGRATION_PATTERN {
+    if reasons.is_empty() {
         return sent.map(|()| None);
     }
     Err(failed(format!("the old cluster refuses {}; repeat the rollback to go back without that", reasons.join("; "))))

@@ -84,7 +84,7 @@ pub(super) async fn of(services: &CcrServices, connection: &Connection, patterns
         named != index["data_stream"].as_str() || (named.is_none() && name.contains(".ds-"))
     };
     let asks_streams = answer.as_object().into_iter().flatten().any(may_be_renamed);
-    let renamed = if asks_streams { Streams::fetch(connection).await?.renamed(&state, version, patterns) } else { Renamed::default() };
+    let renamed = if asks_streams { Streams::fetch(connection).await?.renamed(version, patterns) } else { Renamed::default() };
     let read = |(there, index): (&String, &Value)| {
         let name = renamed.name_here(&state, connection.alias(), version, there).filter(|name| selects_index(patterns, name))?;
         let found = OldIndex::parse(there, index, version.has_types());

@@ -10,7 +10,7 @@ use super::step::{self, Step};
 use super::survey::{OldIndex, Survey};
 use crate::translate::{Note, Verdict};
 use std::collections::BTreeMap;
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_state::migration::Phase;
 use tandem_state::retired::RetiredReason;
@@ -31,9 +31,6 @@ pub(super) fn note(state: &str) -> Note {
 #[tandem_common::boxed]
 pub(super) async fn retire_copies(services: &CcrServices, context: &Context, alias: &str, plan: &mut Plan) -> Result<()> {
     let (state, mut dropped) = (services.cluster.state(), BTreeMap::new());
-    if state.feature_level < feature_level::MIGRATION_PATTERN {
-        return Ok(());
-    }
     for Item { kind, name, notes, .. } in &plan.items {
         let is_unreadable = *kind == Item::INDEX && notes.iter().any(|note| note.subject == SUBJECT);
         let is_copy = is_followed(&state, alias, name) && state.group_of_follower(name).is_none();

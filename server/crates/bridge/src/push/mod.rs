@@ -97,7 +97,7 @@ tandem_action::requests! {
         primary.refresh().await?;
         primary.highest_version()
     }
-    /// The number of documents of a primary. Only nodes of feature level 11 know it.
+    /// The number of documents of a primary.
     CountDocuments(uuid: IndexUuid, number: u32) -> u64, "Push/Count" => "Push/Count" {
         let primary = services.primary_here(&uuid, number).await?;
         primary.refresh().await?;
@@ -321,7 +321,7 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str) -> Re
     .await
 }
 
-/// Pauses a push for good, because its target no longer has what was sent. This needs feature level 11.
+/// Pauses a push for good, because its target no longer has what was sent.
 #[tandem_common::boxed]
 pub(crate) async fn end_history(services: &CcrServices, context: &Context, index: &str, reason: &str) -> Result<()> {
     let (index, push) = push_of(&services.cluster.state(), index)?;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Reconciler, Result, SeqNo, feature_level, log, planted};
+use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Reconciler, Result, SeqNo, log, planted};
 use tandem_following::CcrServices;
 use tandem_following::changes::shard::{self, Limits};
 use tandem_following::shard_loop::{self, OnError, Retries, ShardWork};
@@ -180,7 +180,7 @@ impl Task {
     #[tandem_common::boxed]
     async fn store_snapshot_documents(&self) -> Result<()> {
         let (state, (uuid, number)) = (self.services.cluster.state(), &self.key);
-        let is_wanted = self.push.target_stream.is_some() && state.feature_level >= feature_level::MIGRATION_PATTERN;
+        let is_wanted = self.push.target_stream.is_some();
         let Some(present) = state.pushes.get(uuid).filter(|present| is_wanted && present.epoch == self.push.epoch) else { return Ok(()) };
         let mut push = Push::clone(present);
         push.raise_snapshot_documents(*number as usize, self.snapshot_documents);

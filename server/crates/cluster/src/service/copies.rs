@@ -132,6 +132,7 @@ impl ClusterService {
         }
         // The entry that raised the feature level may not be applied yet.
         self.raft.confirm_leadership().await?;
+        // Old data keeps its level until a join raises it, and `apply` begins no incarnation below this one.
         let is_new = self.state().feature_level >= feature_level::INCARNATIONS && !self.is_member();
         let is_restart_of_one = is_new && self.state().group_that_asks_standby().is_some() && self.have_all_others_kept_running().await;
         Ok(is_new.then_some(NewIncarnation { id: self.node.session.0, is_copied: self.origin.is_copied, is_restart_of_one }))

@@ -1,12 +1,10 @@
 //! A connection, and what the calls over it compress.
 //!
-//! A caller lists what it reads, and the called node chooses, so responses need no agreement. Requests are compressed only for a cluster
-//! whose feature level says that all its nodes read them.
+//! A caller lists what it reads, and the called node chooses, so responses need no agreement. Every node reads compressed requests.
 
 use super::compression::{ACCEPTED, compressed, expanded};
 use http::{HeaderValue, Request, Response};
 use tandem_common::budget::Budget;
-use tandem_common::feature_level;
 use tandem_proto::Transport;
 use tonic::body::Body;
 use tonic::transport::Channel;
@@ -44,9 +42,9 @@ impl Link {
         Self { channel, compression, compresses_requests: false }
     }
 
-    /// Compresses requests too, if a cluster at this feature level reads them.
-    pub(super) fn with_requests_for(self, level: u32) -> Self {
-        Self { compresses_requests: level >= feature_level::COMPRESSED_REQUESTS, ..self }
+    /// Compresses requests too.
+    pub(super) fn with_compressed_requests(self) -> Self {
+        Self { compresses_requests: true, ..self }
     }
 
     /// Returns what a gRPC client sends its calls through.

@@ -148,9 +148,7 @@ impl Peers {
     /// Returns the connection for documents.
     fn documents(&self, address: &str) -> Result<(Link, Identity)> {
         let (channel, identity) = self.channel(address, Purpose::Documents)?;
-        let inner = self.inner.lock();
-        let level = inner.state.as_ref().map_or(0, |state| state.borrow().feature_level);
-        Ok((Link::new(channel, inner.compression).with_requests_for(level), identity))
+        Ok((Link::new(channel, self.inner.lock().compression).with_compressed_requests(), identity))
     }
 
     async fn cluster<Q, A>(

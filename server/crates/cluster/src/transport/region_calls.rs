@@ -81,7 +81,7 @@ impl RemoteCluster {
         let connected = clock::timeout(limit, self.calls()).await;
         let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
         let left = deadline.saturating_duration_since(clock::now());
-        let link = choose_link(&calls).with_requests_for(self.told_level());
+        let link = choose_link(&calls).with_compressed_requests();
         // A long poll or a forwarded write would otherwise stay with a silent node until the connection's keepalive fails.
         let outcome = tokio::select! {
             biased;

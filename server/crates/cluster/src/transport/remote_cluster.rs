@@ -7,7 +7,6 @@ use super::lanes::Lanes;
 use super::link::Link;
 use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
-use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
@@ -348,8 +347,7 @@ impl RemoteCluster {
     }
 
     /// Refuses a cluster that is too old. It counts as unreachable, so whatever needs it keeps trying until it is upgraded.
-    async fn refuse_too_old(&self, calls: &HistoryCalls, told_level: u32) -> Result<()> {
-        let level = if told_level == 0 { ask_feature_level(calls).await? } else { told_level };
+    fn refuse_too_old(&self, level: u32) -> Result<()> {
         if level < feature_level::OLDEST_PEER {
             return Err(Error::unreachable(feature_level::too_old(&format!("remote cluster [{}]", self.alias))));
         }
@@ -564,7 +562,7 @@ impl RemoteCluster {
         let channel = connect(address, self.settings.ping_schedule, self.dialer.clone(), counts).await.map_err(OpenFailure::Unavailable)?;
         let calls = self.calls_over(address.to_owned(), channel.clone());
         match self.greeted(&calls).await {
-            Ok(level) => self.refuse_too_old(&calls, level).await.map(|()| channel).map_err(OpenFailure::Unavailable),
+            Ok(level) => self.refuse_too_old(level).map(|()| channel).map_err(OpenFailure::Unavailable),
             Err(error @ Error::ConnectTransport { .. }) => {
                 Err(Box::pin(remote_probe::identify(address)).await.map_or(OpenFailure::Unavailable(error), OpenFailure::WrongService))
             }
@@ -584,17 +582,6 @@ impl RemoteCluster {
             contact.is_connected = false;
             contact.failure = Some((error.clone(), clock::wall_millis()));
         }
-    }
-}
-
-/// Asks for the feature level of a cluster whose handshake does not tell it. Returns 0 for one that is too old to know the question.
-#[tandem_common::boxed]
-async fn ask_feature_level(calls: &HistoryCalls) -> Result<u32> {
-    let request = AskRequest { question: Bytes::from_static(br#""FeatureLevel""#), user: String::new() };
-    match calls.search(request, GREETING_LIMIT).await {
-        Ok(response) => Ok(serde_json::from_slice(&response.answer).unwrap_or(0)),
-        Err(error) if error.is_retryable() => Err(error),
-        Err(_) => Ok(0),
     }
 }
 

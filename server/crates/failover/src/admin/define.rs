@@ -114,9 +114,6 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
 
-    if group.options.forward_requests && state.feature_level.min(leader.leader_level) < feature_level::FORWARDED_REQUESTS {
-        return Err(Error::illegal_argument("[forward_requests] cannot be used until all nodes of both clusters are upgraded"));
-    }
     if group.options.refuse_stale_reads && state.feature_level.min(leader.leader_level) < feature_level::PAIR_OPERATIONS {
         return Err(Error::illegal_argument("[refuse_stale_reads] cannot be used until all nodes of both clusters are upgraded"));
     }

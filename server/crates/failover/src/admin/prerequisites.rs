@@ -6,7 +6,7 @@ use crate::group::standby;
 use crate::peers::calls::{self, CALL_LIMIT, GetMissing, Wanted};
 use crate::{election, peers};
 use std::time::Duration;
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_indices::history::guard::Follower;
 use tandem_state::groups::{Group, GroupOptions, Peer};
@@ -44,7 +44,7 @@ async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> 
     let witnesses = group.options.failover.as_ref().map(|failover| failover.witnesses.as_slice()).unwrap_or_default();
     for alias in witnesses {
         match reach(services, alias).await {
-            Ok((witness, _)) => {
+            Ok(witness) => {
                 missing.extend(lacks_witness(services, &witness).await);
                 wanted.witness = Some(witness);
             }
@@ -59,14 +59,12 @@ async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> 
     };
 
     match reach(services, alias).await {
-        Ok((leader, level)) => {
+        Ok(leader) => {
             if way_back != GroupOptions::default() {
                 missing.extend(lacks_for(services, &leader, &way_back));
             }
-            if level >= feature_level::PROTECTION {
-                let there = calls::call(services, (alias, &leader), GetMissing(Box::new(wanted)), CALL_LIMIT * 2).await;
-                missing.extend(there.unwrap_or_else(|error| vec![format!("[{}] does not say what it lacks: {error}", leader.name)]));
-            }
+            let there = calls::call(services, (alias, &leader), GetMissing(Box::new(wanted)), CALL_LIMIT * 2).await;
+            missing.extend(there.unwrap_or_else(|error| vec![format!("[{}] does not say what it lacks: {error}", leader.name)]));
         }
         Err(error) => {
             let here = &state.cluster_name;
@@ -79,10 +77,9 @@ async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> 
 }
 
 /// Returns the cluster that a connection reaches, and its feature level.
-async fn reach(services: &CcrServices, alias: &str) -> Result<(Peer, u32)> {
+async fn reach(services: &CcrServices, alias: &str) -> Result<Peer> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
-    let peer = peers::identify(services, &remote, IDENTIFY_LIMIT).await?;
-    Ok((peer, remote.calls().await?.describe_cluster(IDENTIFY_LIMIT).await?.feature_level))
+    peers::identify(services, &remote, IDENTIFY_LIMIT).await
 }
 
 /// Returns what this cluster lacks to lead a group that `caller` follows.

@@ -2,7 +2,7 @@
 
 use super::commit;
 use tandem_cluster::lead::{Clones, Objection};
-use tandem_common::{Context, Error, Result, feature_level, log};
+use tandem_common::{Context, Error, Result, log};
 use tandem_following::CcrServices;
 use tandem_protection::election::CLONE_ADVICE;
 use tandem_state::lead::{Change, Record, Vote};
@@ -10,10 +10,9 @@ use tandem_state::lead::{Change, Record, Vote};
 /// Chooses this cluster over all others with its UUID. It also votes again, if it had stopped because it runs on a copied folder.
 ///
 /// # Errors
-/// The cluster is below feature level 11, or the change is not committed.
+/// The change is not committed.
 #[tandem_common::boxed]
 pub async fn keep(services: &CcrServices, context: &Context) -> Result<()> {
-    services.cluster.state().require_feature_level(feature_level::INCARNATIONS, "choosing between copies of a cluster")?;
     log::warn!("this cluster is chosen over its copies, on request");
     commit(services, context, "", Change::Keep).await.map(drop)
 }

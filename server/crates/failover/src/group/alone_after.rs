@@ -10,7 +10,7 @@ use bytes::Bytes;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Action, Context, Error, Result, Subject, feature_level, log};
+use tandem_common::{Action, Context, Error, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::ClusterState;
@@ -20,14 +20,13 @@ use tandem_state::command::groups::{GroupCommand, SetAloneAfter};
 use tandem_state::groups::{AloneAfter, Group};
 
 const ACTION: Action = Action("internal:replication/group/alone_after");
-const FEATURE: &str = "[alone_after] of a replication group";
 /// How long a change on the leader waits for the follower to have it.
 const CONFIRM_WAIT: Duration = Duration::from_secs(3);
 
 /// Sets the option for a client, on either side. `None` makes the group strict. The leader does not need its follower for it.
 ///
 /// # Errors
-/// The group is unknown or not synchronous; a cluster is below feature level 11. On the follower: the leader does not answer.
+/// The group is unknown or not synchronous. On the follower: the leader does not answer.
 /// The group is strict, `accept_data_loss` is not set, and the follower has promoted a member or does not answer.
 #[tandem_common::boxed]
 pub async fn set_alone_after(
@@ -40,7 +39,6 @@ pub async fn set_alone_after(
     let state = services.cluster.read_index(context).await?;
     let mut group = Group::clone(state.group(name)?);
     require_whole(services, context, &state, &group, UPDATE)?;
-    state.require_feature_level(feature_level::GROUP_ALONE_AFTER, FEATURE)?;
     if !group.options.synchronous {
         return Err(Error::illegal_argument(format!("replication group [{name}] is not synchronous, so no write waits for its follower")));
     }
@@ -49,7 +47,6 @@ pub async fn set_alone_after(
     let mut release = accept_data_loss.then_some(FenceRelease::DataLossAccepted);
     if group.is_followed() {
         let leader = tell(services, context, &group, Purpose::Check).await?;
-        require_leader_level(&leader)?;
         take(services, name, &leader.alone_after).await?;
         group.options.alone_after = with_limit(stored.or_later(read(&leader.alone_after)?), limit);
         Command::Group(Box::new(command(name, group.options.alone_after, release))).check_fences(&services.cluster.state())?;
@@ -83,15 +80,6 @@ fn command(group: &str, alone_after: AloneAfter, release: Option<FenceRelease>) 
     GroupCommand::SetAloneAfter(SetAloneAfter { group: group.to_owned(), alone_after, release })
 }
 
-fn require_leader_level(leader: &TakeMomentResponse) -> Result<()> {
-    let needed = feature_level::GROUP_ALONE_AFTER;
-    let name = &leader.cluster_name;
-    if leader.leader_level >= needed {
-        return Ok(());
-    }
-    Err(Error::illegal_argument(format!("{FEATURE} needs feature level [{needed}] in cluster [{name}]; upgrade it")))
-}
-
 /// Returns the value with this limit that replaces `latest`, the later one of both clusters. An equal limit is no change.
 fn with_limit(latest: AloneAfter, limit: Option<Duration>) -> AloneAfter {
     if latest.limit == limit { latest } else { latest.changed_to(limit, clock::wall_millis()) }
@@ -108,7 +96,7 @@ fn read(offered: &[u8]) -> Result<AloneAfter> {
 /// Returns the value for a group that is put with the `requested` limit, or that keeps its value if the request omits it.
 ///
 /// # Errors
-/// A cluster is below feature level 11. The request repeats a limit that the leader has changed since; its value is stored here then.
+/// The request repeats a limit that the leader has changed since; its value is stored here then.
 pub(crate) async fn of_definition(
     services: &CcrServices,
     state: &ClusterState,
@@ -130,11 +118,6 @@ pub(crate) async fn of_definition(
         )));
     }
 
-    if requested.limit.is_some() {
-        state.require_feature_level(feature_level::GROUP_ALONE_AFTER, FEATURE)?;
-        require_leader_level(leader)?;
-    }
-
     let wanted = with_limit(latest, requested.limit);
     if state.followed_group(name).is_ok() {
         Command::Group(Box::new(command(name, wanted, None))).check_fences(&services.cluster.state())?;
@@ -142,10 +125,10 @@ pub(crate) async fn of_definition(
     Ok(wanted)
 }
 
-/// On the leader: returns its value for the follower of `asked`, whose cluster has this feature level.
-pub(super) fn offered(state: &ClusterState, asked: &Group, follower_level: u32) -> Result<Bytes> {
+/// On the leader: returns its value for the follower of `asked`.
+pub(super) fn offered(state: &ClusterState, asked: &Group) -> Result<Bytes> {
     let own = state.groups.get(&asked.name).filter(|own| own.peer.uuid == asked.peer.uuid).map(|own| own.options.alone_after);
-    let own = own.filter(|own| !own.is_unset() && follower_level >= feature_level::GROUP_ALONE_AFTER);
+    let own = own.filter(|own| !own.is_unset());
     own.map_or(Ok(Bytes::new()), |own| to_bytes(&own))
 }
 
@@ -154,7 +137,7 @@ pub(super) async fn take_from_follower(services: &CcrServices, context: &Context
     let own = state.groups.get(&asked.name).filter(|own| !own.is_followed() && own.peer.uuid == asked.peer.uuid);
     let Some(own) = own.map(|own| own.options.alone_after) else { return Ok(()) };
     let sent = asked.options.alone_after;
-    if state.feature_level >= feature_level::GROUP_ALONE_AFTER && own.or_later(sent) != own {
+    if own.or_later(sent) != own {
         submit(services, context, command(&asked.name, sent, Some(FenceRelease::PeerDecided))).await?;
     }
     Ok(())

@@ -6,7 +6,7 @@
 use std::time::Duration;
 use tandem_api::problem::ProblemKind;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, feature_level, log};
+use tandem_common::{Action, Context, log};
 use tandem_following::CcrServices;
 use tandem_protection::data_loss;
 use tandem_state::ClusterState;
@@ -54,7 +54,7 @@ pub(crate) async fn note(services: &CcrServices, key: String, warning: String) {
         )],
         ..LastReadiness::default()
     });
-    if state.feature_level < feature_level::LAST_READINESS || ProblemKind::LateWrites.is_among(&kept.problems) {
+    if ProblemKind::LateWrites.is_among(&kept.problems) {
         return;
     }
     kept.problems.push((ProblemKind::LateWrites.readiness_word().to_owned(), warning));

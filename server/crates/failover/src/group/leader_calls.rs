@@ -46,7 +46,7 @@ pub(crate) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
     };
     let response = services.remotes.get(state, &group.rule.leader_alias)?.take_moment(request, limit).await?;
     check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
-    read(response, state.feature_level)
+    read(response)
 }
 
 /// Asks the leader for a fingerprint of its activity, and its wall clock. Returns `None` if it gives none.
@@ -100,7 +100,7 @@ fn known(state: &ClusterState, group: &Group) -> Vec<wire::KnownIndex> {
     known.collect()
 }
 
-fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderPoint> {
+fn read(response: wire::TakeMomentResponse) -> Result<LeaderPoint> {
     let mut point = LeaderPoint {
         at_millis: response.at_millis,
         age: Duration::from_millis(response.age_millis),
@@ -110,7 +110,7 @@ fn read(response: wire::TakeMomentResponse, level: u32) -> Result<LeaderPoint> {
 
     for index in response.indices {
         if !index.metadata.is_empty() {
-            point.metadata.push(Arc::new(tandem_following::leader::read_metadata_at(&index.metadata, level)?));
+            point.metadata.push(Arc::new(tandem_following::leader::read_metadata(&index.metadata)?));
         }
         let position = IndexPosition {
             name: index.name,

@@ -50,7 +50,7 @@ pub async fn answer_take_point(
         ..wire::TakeMomentResponse::default()
     };
     if request.purpose == i32::from(Purpose::Check) {
-        response.alone_after = alone_after::offered(&state, &group, request.feature_level)?;
+        response.alone_after = alone_after::offered(&state, &group)?;
     }
     let is_announced = own.is_some_and(|own| !own.is_followed() && own.peer.uuid == group.peer.uuid);
     if let Some(own) = own.filter(|own| is_announced && own.promotions > 0 && request.purpose == i32::from(Purpose::Check)) {

@@ -68,7 +68,7 @@ macro_rules! calls {
 calls! {
     /// What the cluster knows of a group.
     Describe(group: String) -> GroupView, "Describe";
-    /// What the cluster lacks to lead such a group for the caller, in sentences. Needs feature level 11.
+    /// What the cluster lacks to lead such a group for the caller, in sentences.
     GetMissing(wanted: Box<Wanted>) -> Vec<String>, "Missing";
     /// Keeps the caller's definition of a group.
     Remember(definition: Arc<Definition>) -> (), "Remember";
@@ -86,25 +86,25 @@ calls! {
     GetStatus(id: String) -> Status, "Status";
     /// The caller is the standby of this group, and shuts down. Needs feature level 12.
     StandbyStops(group: String) -> (), "StandbyStops";
-    /// Exchanges what the two clusters know of their splits. Needs feature level 11.
+    /// Exchanges what the two clusters know of their splits.
     CompareSplits(report: Report) -> Report, "CompareSplits";
     /// The digests of the definitions, for a follower with this `leader_cluster_role`.
     GetDigests(role: String) -> Digests, "Digests";
     /// The same for the standby of the called cluster, of all that it takes.
     GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
-    /// The same for the templates without their filters that name nodes. Needs feature level 11.
+    /// The same for the templates without their filters that name nodes.
     GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
-    /// The preflight checks of its settings and connections, for the standby with this `leader_cluster_role`. Needs feature level 11.
+    /// The preflight checks of its settings and connections, for the standby with this `leader_cluster_role`.
     GetNeeds(role: String) -> BTreeSet<Trial>, "Needs";
-    /// The outcomes of preflight checks, as far as that role may see them. Needs feature level 11.
+    /// The outcomes of preflight checks, as far as that role may see them.
     RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
-    /// The readiness of the follower of a group, for its leader. Needs feature level 11.
+    /// The readiness of the follower of a group, for its leader.
     GetReadiness(group: String) -> Verdict, "Readiness";
     /// Its half of the status of the pair; `None` if it is in no such pair with the caller. Needs feature level 12.
     GetSiteReport(group: String, purpose: ReportPurpose) -> Option<Box<SiteReport>>, "SiteReport";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`. One that forwards requests names its user.
     RestoreOnLeader(role: String, command: RestoreDefinition, user: Option<Arc<User>>) -> (), "RestoreDefinition";
-    /// Compares lost writes with the documents of the leader, and writes them. Needs feature level 11.
+    /// Compares lost writes with the documents of the leader, and writes them.
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
     /// Does a task for an operator of the other cluster of the pair. The task decides the type of the reply. Needs feature level 12.
     OperatePair(call: Box<PairCall>) -> serde_json::Value, "OperatePair";

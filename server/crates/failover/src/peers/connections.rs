@@ -36,7 +36,7 @@ pub(crate) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>
     identify_with_level(services, remote, limit).await.map(|(peer, _)| peer)
 }
 
-/// As [`identify`], with the feature level of that cluster. Releases before level 11 give 0.
+/// As [`identify`], with the feature level of that cluster.
 pub(crate) async fn identify_with_level(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<(Peer, u32)> {
     let described = clock::timeout(limit, retry_once(|| describe(remote, limit))).await;
     let described = described.unwrap_or_else(|| Err(Error::unreachable(format!("[{}] cannot be reached in time", remote.alias()))))?;

@@ -8,7 +8,7 @@ use crate::peers::calls::{self, CompareSplits};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Reconciler, Result, Subject, feature_level, log};
+use tandem_common::{Action, Context, Reconciler, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_indices::history::guard::Follower;
 use tandem_state::ClusterState;
@@ -31,8 +31,7 @@ pub(crate) fn start(services: &CcrServices) {
     let mut comparing = Reconciler::new(&services.tasks, "compare-splits");
     services.tasks.clone().spawn("two-leaders", async move {
         let reconcile = |state: &ClusterState| {
-            let is_on = services.cluster.is_manager() && state.feature_level >= feature_level::PROMOTION_RECORDS;
-            let remotes = if is_on { services.remotes.list(state) } else { Vec::new() };
+            let remotes = if services.cluster.is_manager() { services.remotes.list(state) } else { Vec::new() };
             let aliases = remotes.iter().map(|remote| (remote.alias().to_owned(), ()));
             comparing.reconcile(aliases, |alias, ()| keep_comparing(services.clone(), alias.clone()));
             IDLE_INTERVAL
@@ -62,8 +61,8 @@ pub(crate) async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
         return Ok(());
     }
 
-    let (peer, level) = peers::identify_with_level(services, &services.remotes.get(&state, alias)?, CALL_LIMIT).await?;
-    if level < feature_level::PROMOTION_RECORDS || peer.uuid == state.cluster_uuid {
+    let peer = peers::identify(services, &services.remotes.get(&state, alias)?, CALL_LIMIT).await?;
+    if peer.uuid == state.cluster_uuid {
         return Ok(());
     }
     let reply = calls::call(services, (alias, &peer), CompareSplits(report(services, &peer)), CALL_LIMIT).await?;

@@ -95,8 +95,8 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
     let (follower_index, epoch, replacements) = (index.to_owned(), entry.epoch, sources::unfinished(services, entry, &there).await);
     if replacements.is_empty() && DELETE_WITH_LEADER.get(&state) {
         log::info!(index, "the leader index was deleted; deleting its follower");
-        let terms = retired::op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
-        let (highest_op_term, position) = (terms.into_values().next(), lineage::read(&state, &there.position));
+        let terms = retired::highest_op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
+        let (highest_op_term, position) = (terms.into_values().next(), lineage::read(&there.position));
         return Ok(Some(Command::AbandonReplication(AbandonReplication { follower_index, epoch, highest_op_term, position })));
     }
     if replacements.is_empty() && entry.replaced_by.is_empty() && entry.aliases_due.is_none() {

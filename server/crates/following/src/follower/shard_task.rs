@@ -380,11 +380,11 @@ impl ShardTask {
     pub(super) async fn describe_leader_at(&self, entry: &ReplicationEntry, position: Option<&StatePosition>) -> Result<Described> {
         let state = self.services.cluster.state();
         let response = calls::describe_after(&self.services, &state, entry, position).await?;
-        let leader = leader::metadata_of(&response, state.feature_level)?;
+        let leader = leader::metadata_of(&response)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
         }
-        Ok((leader, lineage::read(&state, &response.position).filter(|_| state.group_of_follower(&self.index).is_none())))
+        Ok((leader, lineage::read(&response.position).filter(|_| state.group_of_follower(&self.index).is_none())))
     }
 
     async fn replace_mapping(

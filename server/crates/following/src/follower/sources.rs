@@ -10,7 +10,7 @@ use crate::{CcrServices, names, roles};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, ErrorClass, IndexUuid, Result, feature_level, log};
+use tandem_common::{Context, ErrorClass, IndexUuid, Result, log};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, NoteReplacements};
 use tandem_state::groups::{Replacement, Replacements};
@@ -101,9 +101,6 @@ pub(super) async fn before_gain(
 
 /// Lists the indices of a follower's leader. Returns `None` if the follower can have no replacements.
 async fn list(services: &CcrServices, entry: &ReplicationEntry) -> Result<Option<wire::WatchIndicesResponse>> {
-    if services.cluster.state().feature_level < feature_level::REPLACEMENTS {
-        return Ok(None);
-    }
     match listing::of_leader(services, entry).await {
         // A role that may not list indices can have no rule either.
         Err(error) if error.class() == ErrorClass::Forbidden => Ok(None),
@@ -143,11 +140,9 @@ pub(super) async fn unfinished(services: &CcrServices, entry: &ReplicationEntry,
 
 /// Returns the leader indices that are resized from a follower, or have an alias or the name that it loses. Pure.
 fn replacements(state: &ClusterState, entry: &ReplicationEntry, there: &wire::WatchIndicesResponse) -> Replacements {
-    let index = state.index_by_uuid(&entry.follower_uuid).filter(|index| {
-        state.feature_level >= feature_level::REPLACEMENTS
-            && index.all_shards_have_started()
-            && state.group_of_follower(&index.name).is_none()
-    });
+    let index = state
+        .index_by_uuid(&entry.follower_uuid)
+        .filter(|index| index.all_shards_have_started() && state.group_of_follower(&index.name).is_none());
     let Some((uuid, present)) = index.map(|index| source(index)) else { return Replacements::new() };
     let mut source = entry.replaced_by.values().find_map(|earlier| earlier.sources.get(&uuid)).cloned().unwrap_or_else(|| present.clone());
     source.aliases.extend(present.aliases);

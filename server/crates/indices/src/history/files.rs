@@ -91,7 +91,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     if context.subject != Subject::Node
         && let Some(index) = services.cluster.state().index_by_uuid(&shard_key(request.shard.as_ref()).0)
     {
-        index.check_copy_level(request.feature_level)?;
+        index.check_follower_level(request.feature_level)?;
     }
     if let Some(calls) = primary {
         return calls.begin(request, context.remaining()).await;

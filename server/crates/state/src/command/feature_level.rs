@@ -3,27 +3,20 @@
 use super::alter::AlterCommand;
 use super::groups::GroupCommand;
 use super::ingest::IngestCommand;
-use super::snapshots::SnapshotCommand;
 use super::{Command, NewTemplate, new_mappings};
 use crate::ClusterState;
 use crate::standby::follower_level::{TemplateContent, processor_unknown_at};
-use tandem_common::{IndexUuid, Result, feature_level};
-use tandem_mapping::{Mapping, level_3_feature, level_11_spelling};
+use tandem_common::{Result, feature_level};
+use tandem_mapping::{Mapping, level_3_feature};
 
 impl Command {
     /// Rejects a command that needs a higher feature level than the cluster has.
     pub fn check_feature_level(&self, state: &ClusterState) -> Result<()> {
-        if matches!(self, Command::Group(command) if matches!(**command, GroupCommand::SetAloneAfter(_))) {
-            state.require_feature_level(feature_level::GROUP_ALONE_AFTER, "[alone_after] of a replication group")?;
-        }
         if matches!(self, Command::Group(command) if matches!(**command, GroupCommand::RemovePair(_))) {
             state.require_feature_level(feature_level::PAIR_OPERATIONS, "the removal of a pair")?;
         }
         if matches!(self, Command::Group(command) if matches!(**command, GroupCommand::NoteStandby(_))) {
             state.require_feature_level(feature_level::REPLACED_LEADERS, "[refuse_writes_if_replaced]")?;
-        }
-        if matches!(self, Command::NoteLeaderPosition(_) | Command::RestoreDefinition(_) | Command::PurgeDefinitions(_)) {
-            state.require_feature_level(feature_level::KEPT_DELETIONS, "deleted indices and definitions")?;
         }
         if matches!(self, Command::Revocation(_)) {
             state.require_feature_level(feature_level::REVOKED_CLUSTERS, "the revocation of a cluster")?;
@@ -40,19 +33,6 @@ impl Command {
         if matches!(self, Command::UpdateDiskUsage(_) | Command::ShardRefused(_)) {
             state.require_feature_level(feature_level::DISK_USAGE, "the sizes of shards")?;
         }
-        if matches!(self, Command::Promotion(_)) {
-            state.require_feature_level(feature_level::PROMOTION_RECORDS, "the records of promotions")?;
-        }
-        if matches!(self, Command::NoteContact(_) | Command::NoteReplacements(_)) {
-            state.require_feature_level(feature_level::REPLACEMENTS, "the contacts and replacements of followers")?;
-        }
-        let is_of_archive = |command: &SnapshotCommand| match command {
-            SnapshotCommand::StartRestore(restore) => restore.archive.is_some(),
-            other => matches!(other, SnapshotCommand::TurnOn(_)),
-        };
-        if matches!(self, Command::Archive(_)) || matches!(self, Command::Snapshot(command) if is_of_archive(command)) {
-            state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
-        }
         if matches!(self, Command::Alter(_)) {
             state.require_feature_level(feature_level::ALTER, "online reindex")?;
         }
@@ -61,18 +41,6 @@ impl Command {
         }
         if matches!(self, Command::RecordByQuery(_)) {
             state.require_feature_level(feature_level::BY_QUERY_RECORDS, "the records of deletes and updates by query")?;
-        }
-        if matches!(self, Command::Rehearsal(_)) {
-            state.require_feature_level(feature_level::REHEARSALS, "rehearsals")?;
-        }
-        if matches!(self, Command::MigrationStep(_)) {
-            state.require_feature_level(feature_level::MIGRATION_PATTERN, "keeping the copies that a migration replaces")?;
-        }
-        if let Command::Snapshot(command) = self
-            && let SnapshotCommand::StartRestore(restore) = &**command
-            && let Some(tokens) = restore.indices.iter().find_map(|index| index.tokens_unknown_at(state.feature_level))
-        {
-            state.require_feature_level(feature_level::TOKEN_RULE, &tokens)?;
         }
         if let Command::Ingest(command) = self
             && let IngestCommand::Put { definition, .. } = &**command
@@ -83,7 +51,7 @@ impl Command {
         if let Some(feature) = level_12_feature(self, state) {
             state.require_feature_level(feature_level::MAPPINGS_AFTER_3_1, &feature)?;
         }
-        level_11_field(self, state).map_or(Ok(()), |field| state.require_feature_level(feature_level::FIELD_NAMES, &field))
+        Ok(())
     }
 }
 
@@ -104,44 +72,6 @@ fn level_12_feature(command: &Command, state: &ClusterState) -> Option<String> {
     }
 }
 
-/// Names a field of level 11 that a command adds to an index, in a cluster that is below it.
-fn level_11_field(command: &Command, state: &ClusterState) -> Option<String> {
-    if state.feature_level >= feature_level::FIELD_NAMES {
-        return None;
-    }
-    // A template keeps its JSON. All other mappings have lost the dots at the end of their names.
-    if let Command::PutTemplate(command) = command {
-        return level_11_spelling(match &command.template {
-            NewTemplate::Component(component) => component.template.mappings.as_ref()?,
-            NewTemplate::Composable(composable) => composable.template.as_ref()?.mappings.as_ref()?,
-            NewTemplate::Legacy(legacy) => &legacy.mappings,
-        });
-    }
-    let none = Mapping::default();
-    // A follower cannot refuse its leader's documents, so it stops only for a name that would fail its shards.
-    let find: fn(&Mapping, &Mapping) -> Option<String> =
-        if copies_leader(command, state) { Mapping::level_11_added_fatal_field } else { Mapping::level_11_field };
-    new_mappings::of(command, state).into_iter().find_map(|(mapping, known)| find(&mapping, known.unwrap_or(&none)))
-}
-
-/// Whether the mappings of a command are those of leader indices.
-fn copies_leader(command: &Command, state: &ClusterState) -> bool {
-    let is_follower = |uuid: &IndexUuid| {
-        state.index_by_uuid(uuid).is_some_and(|index| state.replications.get(&index.name).is_some_and(|entry| entry.follows(index)))
-    };
-    match command {
-        Command::PutMapping(command) => command.uuids.iter().all(is_follower),
-        Command::ReplaceMapping(command) => is_follower(&command.uuid),
-        Command::StartReplication(_)
-        | Command::ResumeReplication(_)
-        | Command::FollowFork(_)
-        | Command::FollowAgain(_)
-        | Command::Group(_)
-        | Command::Delay(_) => true,
-        _ => false,
-    }
-}
-
 /// Rejects a merged mapping with fields that nodes below level 3 rejected. They appended mapping updates to the log unchecked, and one that
 /// failed on them must fail again when the log is replayed.
 pub(super) fn check_merged_mapping(state: &ClusterState, mapping: &Mapping) -> Result<()> {
@@ -155,7 +85,7 @@ pub(super) fn check_merged_mapping(state: &ClusterState, mapping: &Mapping) -> R
 #[cfg(test)]
 mod tests {
     use super::super::tests::{cluster_with, create, facts, joined_as};
-    use super::super::{CreateIndex, FollowFork, PutMapping, ReplaceMapping, WantedDeltas};
+    use super::super::{CreateIndex, PutMapping, ReplaceMapping};
     use super::*;
     use crate::IndexOrigin;
     use tandem_common::settings::token_rule::TokenRule::{Original, Revised};
@@ -170,45 +100,12 @@ mod tests {
     }
 
     #[test]
-    fn new_field_names_wait_for_the_last_node_but_do_not_block_an_index_that_has_one() {
-        let uuid = create("a", 1, 0).uuid;
-        let body = |name: &str| serde_json::json!({"properties": {name: {"type": "long"}}});
-        let add = |name: &str| Command::PutMapping(PutMapping { uuids: vec![uuid.clone()], body: body(name).to_string() });
-        let mapping = Mapping::parse(&body("-a"), &tandem_mapping::MappingRules::default()).unwrap();
-        let created = Command::CreateIndex(CreateIndex { mapping: mapping.clone(), ..create("b", 1, 0) });
-        for command in [add("-a"), created, Command::ReplaceMapping(ReplaceMapping { uuid: uuid.clone(), mapping, leader_position: None })]
-        {
-            assert!(command.check_feature_level(&cluster_at(10)).is_err(), "{command:?}");
-            assert_eq!(command.check_feature_level(&cluster_at(11)), Ok(()));
-        }
-        let mut state = cluster_at(10);
-        add("-a").apply(&mut state, &mut facts()).unwrap();
-        assert_eq!(add("b").check_feature_level(&state), Ok(()));
-        assert!(add("-b").check_feature_level(&state).is_err());
-    }
-
-    #[test]
-    fn a_follower_below_the_level_takes_its_leaders_names_unless_they_are_fatal() {
-        for (name, is_fatal) in [("-a", true), ("a\0", false)] {
-            let body = serde_json::json!({"properties": {name: {"type": "long"}}});
-            let mapping = Mapping::parse(&body, &tandem_mapping::MappingRules::default()).unwrap();
-            let deltas = WantedDeltas { mapping: Some(mapping.clone()), ..WantedDeltas::default() };
-            let copied = Command::FollowFork(Box::new(FollowFork { follower_index: "a".into(), epoch: 0, deltas }));
-            assert_eq!(copied.check_feature_level(&cluster_at(10)).is_err(), is_fatal, "{name}");
-            let own = Command::ReplaceMapping(ReplaceMapping { uuid: create("a", 1, 0).uuid, mapping, leader_position: None });
-            assert!(own.check_feature_level(&cluster_at(10)).is_err(), "{name}");
-        }
-    }
-
-    #[test]
-    fn an_index_keeps_its_rule_for_tokens_and_is_not_followed_by_a_cluster_that_would_make_others() {
+    fn an_index_keeps_its_rule_for_tokens() {
         let mut old = create("b", 1, 0);
         let plain = CreateIndex { mapping: old.mapping.clone().with_token_rule(Revised), ..old.clone() };
         old.settings.set("index.analysis.filter.stems.type", "kstem");
         let new = CreateIndex { settings: old.settings.clone(), ..plain.clone() };
-        for (level, index, expected, is_followed_at_10) in
-            [(10, &new, Original, true), (11, &new, Revised, false), (11, &plain, Revised, true), (11, &old, Original, true)]
-        {
+        for (level, index, expected) in [(10, &new, Original), (11, &new, Revised), (11, &plain, Revised), (11, &old, Original)] {
             let mut state = cluster_at(level);
             Command::CreateIndex(index.clone()).apply(&mut state, &mut facts()).unwrap();
             let mut mapping = index.mapping.clone().with_token_rule(if expected == Revised { Original } else { Revised });
@@ -217,8 +114,6 @@ mod tests {
             Command::ReplaceMapping(replace).apply(&mut state, &mut facts()).unwrap();
             let made = &state.indices["b"];
             assert_eq!(made.mapping.token_rule(), expected, "{level}");
-            assert_eq!([made.check_follower_level(10).is_ok(), made.check_copy_level(10).is_ok()], [is_followed_at_10; 2]);
-            assert!(made.check_follower_level(11).is_ok());
         }
     }
 

@@ -4,7 +4,7 @@ use crate::definitions::{Definitions, Kind, all_processors};
 use crate::{ClusterState, LegacyTemplate, TemplateParts, Templates};
 use serde_json::Value;
 use tandem_common::{Error, Result, Settings, feature_level};
-use tandem_mapping::{level_11_template_field, level_12_feature};
+use tandem_mapping::level_12_feature;
 
 /// The settings and the mappings of a template of any kind.
 #[derive(Clone, Copy)]
@@ -28,17 +28,6 @@ impl<'t> TemplateContent<'t> {
         let setting = self.settings.and_then(|settings| settings.iter().find(|(key, _)| is_new(key)));
         setting.map(|(key, _)| format!("the setting [{key}]")).or_else(|| self.mappings.and_then(level_12_feature))
     }
-
-    /// Names a part that is unknown at `level`, which is below 12, with the level that it needs.
-    fn unknown_at(self, level: u32) -> Option<(String, u32)> {
-        if let Some(feature) = self.level_12_feature() {
-            return Some((feature, feature_level::MAPPINGS_AFTER_3_1));
-        }
-        if level >= feature_level::FIELD_NAMES {
-            return None;
-        }
-        Some((level_11_template_field(self.mappings?)?, feature_level::FIELD_NAMES))
-    }
 }
 
 impl Templates {
@@ -50,7 +39,7 @@ impl Templates {
         if level >= feature_level::MAPPINGS_AFTER_3_1 {
             return sent;
         }
-        let is_safe = |content: TemplateContent<'_>| content.unknown_at(level).is_none();
+        let is_safe = |content: TemplateContent<'_>| content.level_12_feature().is_none();
         sent.components.retain(|_, component| is_safe(TemplateContent::from_parts(Some(&component.template))));
         sent.legacy.retain(|_, legacy| is_safe(TemplateContent::from_legacy(legacy)));
         let withheld: Vec<&String> = self.components.keys().filter(|name| !sent.components.contains_key(*name)).collect();
@@ -70,7 +59,8 @@ impl Templates {
             return Ok(());
         }
         let check = |kind: Kind, name: &str, content: TemplateContent<'_>| -> Result<()> {
-            let Some((field, needed)) = sent.get(kind, name).and_then(|_| content.unknown_at(level)) else { return Ok(()) };
+            let Some(field) = sent.get(kind, name).and_then(|_| content.level_12_feature()) else { return Ok(()) };
+            let needed = feature_level::MAPPINGS_AFTER_3_1;
             Err(Error::illegal_argument(format!(
                 "template [{name}] cannot be replicated until the standby is upgraded: {field} requires feature level [{needed}]"
             )))
@@ -161,8 +151,8 @@ mod tests {
     }
 
     #[test]
-    fn a_template_with_a_fatal_name_is_not_sent_to_an_earlier_release() {
-        let mappings = json!({"properties": {"-a": {"type": "long"}}});
+    fn a_template_with_a_new_field_type_is_not_sent_to_an_earlier_release() {
+        let mappings = json!({"properties": {"a": {"type": "version"}}});
         let parts = TemplateParts { mappings: Some(mappings.clone()), ..TemplateParts::default() };
         let component = ComponentTemplate { template: parts.clone(), version: None, meta: None };
         let composable = IndexTemplate { template: Some(parts), ..IndexTemplate::default() };
@@ -172,31 +162,31 @@ mod tests {
             Templates { composable: [("t".to_owned(), Arc::new(composable))].into(), ..Templates::default() },
             Templates { legacy: [("t".to_owned(), Arc::new(legacy))].into(), ..Templates::default() },
         ] {
-            assert_eq!(templates.for_rule_at(10), Templates::default());
-            assert_eq!(templates.for_rule_at(11), templates);
+            assert_eq!(templates.for_rule_at(11), Templates::default());
+            assert_eq!(templates.for_rule_at(12), templates);
             let state = ClusterState { templates: Arc::new(templates), ..ClusterState::default() };
             let all = Definitions::of(&state, &Group::default());
-            assert!(state.templates.check_follower_level(&all, 10).is_err());
-            assert_eq!(state.templates.check_follower_level(&all, 11), Ok(()));
-            assert_eq!(state.templates.check_follower_level(&Definitions::default(), 10), Ok(()));
+            assert!(state.templates.check_follower_level(&all, 11).is_err());
+            assert_eq!(state.templates.check_follower_level(&all, 12), Ok(()));
+            assert_eq!(state.templates.check_follower_level(&Definitions::default(), 11), Ok(()));
         }
     }
 
     #[test]
-    fn a_rule_of_an_earlier_release_gets_the_templates_that_use_no_fatal_component() {
+    fn a_rule_of_an_earlier_release_gets_the_templates_that_use_no_new_component() {
         let component = |field: &str| {
-            let template = TemplateParts { mappings: Some(json!({"properties": {field: {"type": "long"}}})), ..TemplateParts::default() };
+            let template = TemplateParts { mappings: Some(json!({"properties": {"a": {"type": field}}})), ..TemplateParts::default() };
             (field.to_owned(), Arc::new(ComponentTemplate { template, version: None, meta: None }))
         };
         let composed = |part: &str| {
             (part.to_owned(), Arc::new(IndexTemplate { composed_of: Some(vec![part.to_owned()]), ..IndexTemplate::default() }))
         };
         let all = Templates {
-            components: [component("-a"), component("b")].into(),
-            composable: [composed("-a"), composed("b")].into(),
+            components: [component("version"), component("long")].into(),
+            composable: [composed("version"), composed("long")].into(),
             ..Templates::default()
         };
-        let safe = Templates { components: [component("b")].into(), composable: [composed("b")].into(), ..Templates::default() };
-        assert_eq!(all.for_rule_at(0), safe);
+        let safe = Templates { components: [component("long")].into(), composable: [composed("long")].into(), ..Templates::default() };
+        assert_eq!(all.for_rule_at(11), safe);
     }
 }

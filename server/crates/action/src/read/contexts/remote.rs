@@ -22,7 +22,7 @@ use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, NodeId, Result, Subject, feature_level, log, pattern};
+use tandem_common::{Context, Error, NodeId, Result, Subject, log, pattern};
 use tandem_proto::shard as wire;
 use tandem_security::access;
 use tandem_state::resolve::IndexNames;
@@ -42,9 +42,8 @@ enum RemoteRequest {
     FieldCaps(FieldCapsRequest),
     Forward(NodeId, ContextRequest),
     FeatureLevel,
-    /// Since feature level 11.
     ResolveIndex(IndexNames),
-    /// Since feature level 11. Has the UUID of another cluster.
+    /// Has the UUID of another cluster.
     LackingBeside(String),
 }
 
@@ -136,26 +135,16 @@ pub(in crate::read) async fn field_caps(
     decode(&send(cluster, &RemoteRequest::FieldCaps(request), String::new(), context.remaining()).await?)
 }
 
-/// Resolves an expression in another cluster. One of the release before can name only its open indices.
+/// Resolves an expression in another cluster.
 #[tandem_common::boxed]
 pub(crate) async fn resolve(context: &Context, cluster: &RemoteCluster, indices: IndexNames) -> Result<Resolved> {
     // A cluster that does not respond must leave time to answer for the others.
-    let level: u32 = decode(&send(cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining() / 2).await?)?;
-    if level >= feature_level::REMOTE_RESOLVE {
-        return decode(&send(cluster, &RemoteRequest::ResolveIndex(indices), String::new(), context.remaining()).await?);
-    }
-    let request = FieldCapsRequest { indices, fields: vec!["_id".to_owned()], include_unmapped: false, index_filter: None };
-    Ok(Resolved::of_open(&field_caps(context, cluster, request).await?.indices))
+    decode(&send(cluster, &RemoteRequest::ResolveIndex(indices), String::new(), context.remaining() / 2).await?)
 }
 
-/// Returns the actions by which a remote cluster lets the cluster with the UUID `other` read more than this one. One of the release before
-/// cannot tell.
+/// Returns the actions by which a remote cluster lets the cluster with the UUID `other` read more than this one.
 #[tandem_common::boxed]
 pub(crate) async fn lacking_beside(context: &Context, cluster: &RemoteCluster, other: &str) -> Result<Vec<String>> {
-    let level: u32 = decode(&send(cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining()).await?)?;
-    if level < feature_level::TRIALS {
-        return Ok(Vec::new());
-    }
     decode(&send(cluster, &RemoteRequest::LackingBeside(other.to_owned()), String::new(), context.remaining()).await?)
 }
 

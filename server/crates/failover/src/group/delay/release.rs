@@ -137,7 +137,7 @@ async fn release(
         group: group.name.clone(),
         epoch: group.epoch,
         point: due.map(|due| due.id),
-        highest_op_terms: tandem_following::retired::op_terms(services, context, uuids.clone()).await,
+        highest_op_terms: tandem_following::retired::highest_op_terms(services, context, uuids.clone()).await,
         deleted: uuids,
     };
     services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleasePoint(command)))).await?;

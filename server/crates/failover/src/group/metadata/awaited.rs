@@ -8,7 +8,7 @@ use super::watch::{LeaderIndex, LeaderState};
 use crate::group::synchronous;
 use std::collections::BTreeSet;
 use tandem_common::env::clock;
-use tandem_common::{Context, IndexUuid, Result, feature_level};
+use tandem_common::{Context, IndexUuid, Result};
 use tandem_following::CcrServices;
 use tandem_proto::history::ShardRef;
 use tandem_state::ClusterState;
@@ -50,11 +50,9 @@ pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUui
     if is_promoted(state, follower) {
         return false;
     }
-    // Below this level no cluster can be chosen.
-    let needs_no_choice = state.feature_level < feature_level::INCARNATIONS;
     // Nothing else is left of a member that was promoted alone and deleted.
     let was_promoted = group.has_promoted(leader);
-    needs_no_choice || was_promoted || is_own(state, follower) || is_chosen(state, group)
+    was_promoted || is_own(state, follower) || is_chosen(state, group)
 }
 
 /// Returns the awaited indices that are `removed`, each with its leader index: no later plan could tell that they were here. Absent ones

@@ -301,7 +301,7 @@ impl Planner<'_> {
             let mapping = leader.mapping.to_json();
             let rule = leader.mapping.token_rule();
             tandem_action::admin::dictionaries::check(self.services, self.context, &settings, &mapping, rule).await?;
-            if standby::check_with_copies(self.services.cluster.state(), settings, definitions).await? {
+            if standby::check_with_copies(settings, definitions).await? {
                 return Ok(());
             }
         }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_common::{Action, Context, Result, Subject, feature_level};
+use tandem_common::{Action, Context, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -14,10 +14,12 @@ const ACTION: Action = Action("internal:replication/group/prefixes");
 /// The timeout of the commit.
 const COMMIT_LIMIT: Duration = Duration::from_secs(10);
 
-/// On the leader: returns the sorted prefixes for a follower at this feature level.
-pub(super) fn offered(state: &ClusterState, group: &Group, level: u32) -> Vec<String> {
-    let is_needed = group.options.forward_writes && level >= feature_level::REHEARSALS;
-    let prefixes: BTreeSet<&str> = state.rehearsals.prefixes().filter(|_| is_needed).collect();
+/// On the leader: returns the sorted prefixes for its follower.
+pub(super) fn offered(state: &ClusterState, group: &Group) -> Vec<String> {
+    if !group.options.forward_writes {
+        return Vec::new();
+    }
+    let prefixes: BTreeSet<&str> = state.rehearsals.prefixes().collect();
     prefixes.into_iter().map(str::to_owned).collect()
 }
 

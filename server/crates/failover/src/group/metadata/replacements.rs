@@ -8,7 +8,7 @@ use super::watch::{LeaderIndex, LeaderState};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RESIZE_SOURCE_UUID;
-use tandem_common::{Context, IndexUuid, feature_level};
+use tandem_common::{Context, IndexUuid};
 use tandem_following::CcrServices;
 use tandem_following::follower::replacements::{lagging, lost_aliases, source};
 use tandem_state::groups::{Group, Replacement, Replacements, Source};
@@ -29,9 +29,6 @@ pub(super) async fn plan(
     there: &LeaderState,
     found: &mut Differences<'_>,
 ) -> Replacements {
-    if state.feature_level < feature_level::REPLACEMENTS {
-        return Replacements::new();
-    }
     let (mut unfinished, copied) = find(state, group, there, found);
     unfinished.extend(lagging(services, context, &copied).await);
     keep_sources(state, group, there, &unfinished, found);

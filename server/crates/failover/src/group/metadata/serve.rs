@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result, Subject, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, Subject};
 use tandem_following::{CcrServices, lineage};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
@@ -53,7 +53,7 @@ pub async fn answer_watch_group(
         follower: group.peer.uuid.clone(),
         version: request.taken_version,
         unfollowed: request.unfollowed.iter().filter(|name| state.indices.contains_key(*name)).cloned().collect(),
-        keeps_sources: state.feature_level.min(request.feature_level) >= feature_level::REPLACEMENTS,
+        keeps_sources: true,
     };
     if request.taken_version > 0 && counts(&state) && confirmation.next_part(&state).is_some() {
         submit(services, &own(), GroupCommand::ConfirmMetadata(confirmation)).await?;
@@ -82,7 +82,7 @@ pub async fn answer_watch_group(
         // These were hidden before an upgrade, or while this cluster did not store the group.
         let hidden = indices.iter().filter(|index| index.is_hidden_from_replication() && !group.covers(index));
         let hidden: Vec<IndexUuid> = hidden.map(|index| index.uuid.clone()).collect();
-        if !hidden.is_empty() && state.feature_level >= feature_level::REPLACEMENTS {
+        if !hidden.is_empty() {
             submit(services, &own(), GroupCommand::KeepReplicated(hidden)).await?;
             continue;
         }
@@ -94,13 +94,13 @@ pub async fn answer_watch_group(
             continue;
         }
 
-        let rehearsal_prefixes = prefixes::offered(&state, &group, request.feature_level);
+        let rehearsal_prefixes = prefixes::offered(&state, &group);
         let mut response = wire::WatchGroupResponse {
             cluster_uuid: state.cluster_uuid.clone(),
             cluster_name: state.cluster_name.clone(),
             version: state.version,
             position: lineage::write(state.position().as_ref()),
-            alone_after: alone_after::offered(&state, &group, request.feature_level)?,
+            alone_after: alone_after::offered(&state, &group)?,
             fingerprint: fingerprint(&state, &group, &indices, &rehearsal_prefixes),
             rehearsal_prefixes,
             partner: partner(&state, &group, &indices).unwrap_or_default().to_owned(),

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject, feature_level, log, planted};
+use tandem_common::{Action, Context, Error, Result, Subject, log, planted};
 use tandem_following::{CcrServices, lineage};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, TakeStep};
 use tandem_state::definitions::Kind;
@@ -31,8 +31,6 @@ const FAILURE_PAUSE: Duration = Duration::from_millis(250);
 const MEMBER_CHECK_PAUSE: Duration = Duration::from_millis(200);
 /// The timeout for planning and committing one response.
 const ROUND_LIMIT: Duration = Duration::from_secs(120);
-/// Below feature level 11: how long aliases wait before they move to a member whose first copy is not complete.
-const COPY_WAIT: Duration = Duration::from_secs(10);
 
 /// Runs until it is cancelled or the group is no longer followed.
 #[tandem_common::boxed]
@@ -235,20 +233,6 @@ pub(crate) async fn prepare(services: &CcrServices, state: &ClusterState, group:
         synchronous::give_up(services, &group.rule.leader_alias, index.clone(), follower.clone()).await?;
     }
     log(state, &plan.command);
-
-    if state.feature_level >= feature_level::REPLACEMENTS {
-        return Ok(());
-    }
-    // Otherwise readers of the alias, and a promotion, would find neither the old index nor the new one.
-    let gaining = plan.command.taken.iter().filter_map(|taken| {
-        let TakeStep::Update(uuid) = &taken.step else { return None };
-        let index = state.index_by_uuid(uuid).filter(|index| !state.can_be_promoted(index) && !state.holds_back(index))?;
-        taken.leader.aliases.keys().any(|alias| !index.aliases.contains_key(alias)).then_some(uuid)
-    });
-    let gaining: Vec<&IndexUuid> = gaining.collect();
-    let are_copied =
-        |now: &ClusterState| gaining.iter().filter_map(|uuid| now.index_by_uuid(uuid)).all(|index| index.all_shards_have_started());
-    services.cluster.wait_for(&Context::with_timeout(Subject::Node, ACTION, COPY_WAIT), |now| are_copied(now).then_some(())).await;
     Ok(())
 }
 

@@ -127,17 +127,17 @@ pub(super) async fn watch(
     }
     Ok(Some(LeaderState {
         version: response.version,
-        position: lineage::read(state, &response.position),
+        position: lineage::read(&response.position),
         fingerprint: response.fingerprint,
         definitions: own.map(|own| standby::read(state, own, &response)).transpose()?,
         partner: Some(response.partner).filter(|name| !name.is_empty() && state.feature_level >= feature_level::THIRD_REGIONS),
-        indices: response.indices.into_iter().map(|index| read(index, state.feature_level)).collect::<Result<_>>()?,
+        indices: response.indices.into_iter().map(read).collect::<Result<_>>()?,
         followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
     }))
 }
 
-fn read(index: wire::GroupIndex, level: u32) -> Result<LeaderIndex> {
+fn read(index: wire::GroupIndex) -> Result<LeaderIndex> {
     let wire::GroupIndex { uuid, name, digest, metadata, policy, leader_cluster, awaited, also_awaited } = index;
-    let metadata = (!metadata.is_empty()).then(|| leader::read_metadata_at(&metadata, level).map(Arc::new)).transpose()?;
+    let metadata = (!metadata.is_empty()).then(|| leader::read_metadata(&metadata).map(Arc::new)).transpose()?;
     Ok(LeaderIndex { uuid: IndexUuid(uuid), name, digest, metadata, policy, leader_cluster, awaited, also_awaited })
 }

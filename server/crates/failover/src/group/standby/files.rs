@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_action::admin::synonym_level;
 use tandem_analysis::{AnalyzerRegistry, FileCopy, has_word_file, read_word_file, set_file_copies};
 use tandem_cluster::ClusterService;
 use tandem_common::{Error, Result, Settings, blocking, log};
@@ -41,8 +40,8 @@ pub fn offer_file_copies(cluster: &ClusterService) {
 /// Returns `false`, and checks nothing, if the settings also name a file that each node needs for itself.
 ///
 /// # Errors
-/// An analyzer is invalid, needs a higher feature level, or names a file that neither the leader has sent nor this node has.
-pub(crate) async fn check_with_copies(state: Arc<ClusterState>, settings: Settings, there: &Definitions) -> Result<bool> {
+/// An analyzer is invalid, or names a file that neither the leader has sent nor this node has.
+pub(crate) async fn check_with_copies(settings: Settings, there: &Definitions) -> Result<bool> {
     let mut incoming = BTreeMap::new();
     for path in analysis_files_of(&settings) {
         match there.get(Kind::AnalysisFile, path) {
@@ -56,13 +55,13 @@ pub(crate) async fn check_with_copies(state: Arc<ClusterState>, settings: Settin
         }
     }
 
-    blocking::run(move || build(&state, &settings, incoming).map(|()| true)).await
+    blocking::run(move || build(&settings, incoming).map(|()| true)).await
 }
 
 /// Builds the analyzers with the `incoming` files. Blocks.
-fn build(state: &ClusterState, settings: &Settings, incoming: BTreeMap<String, Arc<str>>) -> Result<()> {
+fn build(settings: &Settings, incoming: BTreeMap<String, Arc<str>>) -> Result<()> {
     INCOMING.set(incoming);
-    let built = AnalyzerRegistry::new(settings).and_then(|_| synonym_level::check(state, settings));
+    let built = AnalyzerRegistry::new(settings).map(drop);
     INCOMING.take();
     built
 }
@@ -88,24 +87,4 @@ pub fn read_files(paths: BTreeSet<String>) -> BTreeMap<String, Arc<str>> {
         }
     }
     files
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-    use tandem_common::feature_level::TOKEN_RULE;
-
-    #[test]
-    fn a_standby_takes_no_synonyms_that_its_older_nodes_cannot_build() {
-        let analysis = json!({
-            "filter.parts": {"type": "dictionary_decompounder", "word_list": ["stand"]},
-            "filter.same": {"type": "synonym", "synonyms": ["follower, standby"]},
-            "analyzer.a": {"tokenizer": "whitespace", "filter": ["parts", "same"]},
-        });
-        let settings = Settings::from_json(&json!({"index.analysis": analysis})).unwrap();
-        let is_taken =
-            |feature_level| build(&ClusterState { feature_level, ..ClusterState::default() }, &settings, BTreeMap::new()).is_ok();
-        assert_eq!([TOKEN_RULE - 1, TOKEN_RULE].map(is_taken), [false, true]);
-    }
 }

@@ -6,13 +6,12 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use tandem_action::Services;
-use tandem_action::admin::synonym_level;
 use tandem_common::json::to_bytes;
-use tandem_common::{Error, Result, blocking, feature_level};
+use tandem_common::{Error, Result, feature_level};
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
-use tandem_state::definitions::{Definitions, Kind};
+use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 
 /// Checks that the peer of `group` may have this cluster's definitions. Returns whether this cluster is secured.
@@ -58,10 +57,6 @@ impl Offer {
 
         let mut hasher = std::hash::DefaultHasher::new();
         (of_indices, &self.digests).hash(&mut hasher);
-        // From that level on the standby takes templates in another way, so it has to compare them again.
-        if state.feature_level.min(request.feature_level) >= feature_level::FOLLOWER_PLACEMENT {
-            hasher.write_u32(feature_level::FOLLOWER_PLACEMENT);
-        }
         Ok(hasher.finish().max(1))
     }
 
@@ -69,7 +64,6 @@ impl Offer {
     pub(crate) async fn into_bytes(mut self, request: &wire::WatchGroupRequest) -> Result<Bytes> {
         let Some((state, _)) = self.source.take() else { return Ok(Bytes::new()) };
         self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
-        self.definitions.retain_kinds(&|kind| kind != Kind::Archive.name() || request.feature_level >= feature_level::ARCHIVE);
 
         state.templates.check_follower_level(&self.definitions, request.feature_level)?;
         let level = request.feature_level;
@@ -78,10 +72,6 @@ impl Offer {
             return Err(Error::illegal_argument(
                 "the leader's archive is encrypted, and this standby would continue it unencrypted; upgrade the standby to 0.12 first",
             ));
-        }
-        let is_sent = |kind: Kind| self.digests.get(kind.name()) != request.known_definitions.get(kind.name());
-        if level < feature_level::TOKEN_RULE && [Kind::IndexTemplate, Kind::ComponentTemplate].into_iter().any(is_sent) {
-            blocking::run(move || synonym_level::check_for_standby(&state.templates, level)).await?;
         }
 
         to_bytes(&self.definitions)

@@ -4,7 +4,6 @@ use super::checks::{check_cluster, mixed_security};
 use tandem_action::Services;
 use tandem_common::settings::catalogue::REMOTE_TLS;
 use tandem_common::{Error, Result, log};
-use tandem_following::lineage;
 use tandem_proto::region as wire;
 use tandem_security::authorization::builtin_roles;
 use tandem_state::ClusterState;
@@ -44,9 +43,7 @@ pub(crate) fn read(state: &ClusterState, own: Definitions, response: &wire::Watc
     // The parser's message may quote a secret.
     let unreadable = |_| Error::Corrupt { reason: "the leader's cluster metadata cannot be read".into() };
     let mut there = own.with_kinds_of(serde_json::from_slice(&response.definitions).map_err(unreadable)?);
-    if lineage::are_both_upgraded(state, &response.position) {
-        there.keep_node_filters_of(state);
-    }
+    there.keep_node_filters_of(state);
     Ok(there)
 }
 

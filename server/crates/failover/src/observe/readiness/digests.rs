@@ -6,17 +6,12 @@ use crate::group::standby;
 use crate::peers::calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, call};
 use std::collections::BTreeMap;
 use tandem_common::Result;
-use tandem_following::{CcrServices, lineage};
+use tandem_following::CcrServices;
 use tandem_state::definitions::{Difference, Digests, Guard, Kind, Mismatch, plural};
 use tandem_state::groups::Peer;
 
-/// Asks a leader for its digests under `role`, and returns the differences by kind. `position` is the one that it has just sent.
-pub(super) async fn compare(
-    services: &CcrServices,
-    leader: (&str, &Peer),
-    role: &str,
-    position: &[u8],
-) -> Result<BTreeMap<String, Differences>> {
+/// Asks a leader for its digests under `role`, and returns the differences by kind.
+pub(super) async fn compare(services: &CcrServices, leader: (&str, &Peer), role: &str) -> Result<BTreeMap<String, Differences>> {
     let state = services.cluster.state();
     let mut found = match state.followed_standby_group().filter(|group| group.peer.uuid == leader.1.uuid) {
         None => call(services, leader, GetDigests(role.to_owned()), ASK_LIMIT).await?.differences(&Digests::of(&state)),
@@ -28,7 +23,7 @@ pub(super) async fn compare(
     // Filters that name nodes stay with their cluster, so they make no difference.
     let is_changed_template =
         |one: &Difference| one.mismatch == Mismatch::Changed && Kind::TEMPLATES.iter().any(|kind| one.kind.starts_with(kind.name()));
-    if lineage::are_both_upgraded(&state, position) && found.iter().any(is_changed_template) {
+    if found.iter().any(is_changed_template) {
         let there = call(services, leader, GetTemplateDigests(role.to_owned()), ASK_LIMIT).await?;
         let left = there.differences(&Digests::without_node_filters(&state));
         found.retain(|one| !is_changed_template(one) || left.iter().any(|other| other.name == one.name && other.kind == plural(&one.kind)));

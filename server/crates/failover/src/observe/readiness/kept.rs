@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_api::problem::ProblemKind;
 use tandem_common::env::clock;
-use tandem_common::{Context, feature_level, log};
+use tandem_common::{Context, log};
 use tandem_following::CcrServices;
 use tandem_protection::findings::describe_not_followed;
 use tandem_security::access;
@@ -106,7 +106,7 @@ pub(crate) fn start_keeping(services: &CcrServices) {
         loop {
             let followers = services.cluster.state().replications.len();
             clock::sleep(poll_interval(followers)).await;
-            if services.cluster.is_manager() && services.cluster.state().feature_level >= feature_level::LAST_READINESS {
+            if services.cluster.is_manager() {
                 look(&services, &mut newest).await;
             }
         }
@@ -163,8 +163,7 @@ async fn commit(services: &CcrServices, changes: Changes) {
 
 /// Keeps what a request has found, unless its user or its `max_lag` has narrowed that. The request waits for it, but not for long.
 async fn offer(services: &CcrServices, context: &Context, lag_max: Duration, looks: Vec<Look>) {
-    let is_on = services.cluster.state().feature_level >= feature_level::LAST_READINESS;
-    if !is_on || lag_max != LAG_MAX || !access::is_unlimited(&services.access, context) {
+    if lag_max != LAG_MAX || !access::is_unlimited(&services.access, context) {
         return;
     }
     // A task of its own commits, because the budget of a request that reads may unwind it at any point.

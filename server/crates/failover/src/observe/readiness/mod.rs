@@ -125,7 +125,7 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     // The connection's own permissions show more of what no follower covers than the role of one follower does.
     let (peer, listed) = members::list(services, &Context::background(context.action), alias, None, ASK_LIMIT).await?;
     let (state, role) = (services.cluster.state(), roles::leader_role(use_roles));
-    let mut differences = digests::compare(services, (alias, &peer), &role, &listed.position).await;
+    let mut differences = digests::compare(services, (alias, &peer), &role).await;
     if !access::is_unlimited(&services.access, context) {
         differences.iter_mut().for_each(digests::withhold_security);
     }

@@ -4,7 +4,7 @@ use super::{ACTION, ASK_LIMIT, LAG_MAX, of_group};
 use crate::peers::{self, calls, calls::GetReadiness, calls::Verdict};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::groups::{Group, Peer};
@@ -59,13 +59,8 @@ async fn of_standby(services: &CcrServices, context: &Context, group: &Group) ->
 #[tandem_common::boxed]
 async fn ask(services: &CcrServices, group: &Group) -> Result<Verdict> {
     let remote = peers::connection_to(services, &group.peer, ASK_LIMIT).await?;
-    let (_, level) = peers::identify_with_level(services, &remote, ASK_LIMIT).await?;
-    if level < feature_level::LAST_READINESS {
-        // Its own readiness cannot say this, because that release knows no archive.
-        let ends_archive = group.options.standby && services.cluster.state().written_archive().is_some();
-        let (name, loss) = (&group.peer.name, if ends_archive { ", so the archive ends if it takes over" } else { "" });
-        return Err(Error::illegal_argument(format!("[{name}] runs an earlier release{loss}; ask for its readiness there")));
-    }
+    // A standby that is down fails here, sooner than the call would.
+    peers::identify(services, &remote, ASK_LIMIT).await?;
     calls::call(services, (remote.alias(), &group.peer), GetReadiness(group.name.clone()), ANSWER_LIMIT).await
 }
 

@@ -3,7 +3,7 @@
 use super::introduction::Standing;
 use super::{GROUP, Introduction, Role};
 use serde::Deserialize;
-use tandem_common::{Error, Result, feature_level};
+use tandem_common::{Error, Result};
 use tandem_state::groups::GroupOptions;
 
 /// The clusters that protect each other.
@@ -93,9 +93,6 @@ impl Request {
             if let Some((first, _)) = self.clusters().take(at).find(|(_, other)| other.cluster_uuid == cluster.cluster_uuid) {
                 found.push(format!("The {} and the {} are the same cluster, {name}.", first.as_str(), role.as_str()));
             }
-            if facts.feature_level < feature_level::PROTECTION {
-                found.push(format!("{name} has nodes of an earlier release; upgrade them."));
-            }
             if facts.is_secured != self.leader.facts.is_secured {
                 let (secured, open) = if facts.is_secured { (name, &self.leader.cluster_name) } else { (&self.leader.cluster_name, name) };
                 found.push(format!("{secured} is secured and {open} is open; turn security on there."));
@@ -154,7 +151,7 @@ mod tests {
     use tandem_state::groups::Peer;
 
     fn cluster(name: &str, group: Option<Standing>) -> Introduction {
-        let facts = Facts { feature_level: feature_level::PROTECTION, has_data_nodes: true, group, ..Facts::default() };
+        let facts = Facts { feature_level: tandem_state::FEATURE_LEVEL, has_data_nodes: true, group, ..Facts::default() };
         let cluster_name = name.to_owned();
         let cluster_uuid = name.to_uppercase();
         Introduction { cluster_name, cluster_uuid, seeds: Vec::new(), authority: None, without_standby: None, asynchronous: false, facts }
@@ -197,8 +194,8 @@ mod tests {
     #[test]
     fn all_obstacles_are_named_at_once() {
         let mut request = Request { witness: Some(cluster("east", None)), without_standby: None, ..request(None, None) };
-        request.standby.facts = Facts { feature_level: 10, is_secured: true, is_dual_mode: true, indices: 1, ..Facts::default() };
-        assert_eq!(request.obstacles().len(), 7, "{:?}", request.obstacles());
+        request.standby.facts = Facts { is_secured: true, is_dual_mode: true, indices: 1, ..Facts::default() };
+        assert_eq!(request.obstacles().len(), 6, "{:?}", request.obstacles());
         assert_eq!([&request.leader, &request.standby].map(|cluster| request.id_of(cluster)), ["EAST", "west"]);
     }
 }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use tandem_action::ask::ask;
 use tandem_action::write::replay::{self, ConditionalWrite, ReplayRequest};
 use tandem_common::settings::catalogue::ALLOWED_FORWARDERS;
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, Subject, feature_level, pattern};
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, Subject, pattern};
 use tandem_following::{CcrServices, roles};
 use tandem_indices::ShardKey;
 use tandem_indices::history::guard::{CHANGES, Follower};
@@ -114,9 +114,6 @@ async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationE
     }
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
     let leader = retry_once(|| describe(&remote, CALL_LIMIT)).await?;
-    if leader.feature_level < feature_level::LOST_WRITES {
-        return Err(refusal("not all of its nodes are upgraded"));
-    }
     let uuid = if entry.leader_cluster.is_empty() { leader.cluster_uuid } else { entry.leader_cluster.clone() };
     if let Subject::User(user) = &context.subject
         && batch.restore.is_none()

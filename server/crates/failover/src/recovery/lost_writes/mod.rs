@@ -74,7 +74,7 @@ pub struct LostIndex {
 /// The cluster is being upgraded.
 #[tandem_common::boxed]
 pub async fn list(services: &CcrServices, context: &Context) -> Result<Listing> {
-    let mut nodes = Nodes::of(services, context)?;
+    let mut nodes = Nodes::of(services, context);
     let mut indices = BTreeMap::new();
     for (index, files) in readable_files(&mut nodes).await {
         let summary = summarize(&mut nodes, &index, &files).await;
@@ -94,7 +94,7 @@ pub async fn list(services: &CcrServices, context: &Context) -> Result<Listing> 
 pub async fn purge(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<Vec<NodeFailure>> {
     require(services, context, index, &["indices:admin/delete"])?;
     context.audit.add_indices([index]);
-    let mut nodes = Nodes::of(services, context)?;
+    let mut nodes = Nodes::of(services, context);
     let files = files_of(&mut nodes, index).await?;
     let summary = summarize(&mut nodes, index, &files).await;
     let obstacle = match nodes.failures.first() {

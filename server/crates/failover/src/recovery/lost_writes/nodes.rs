@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::ask::{Request, ask};
-use tandem_common::{Context, Error, NodeId, Result, feature_level, join_all};
+use tandem_common::{Context, Error, NodeId, Result, join_all};
 use tandem_following::CcrServices;
 
 /// The timeout for one answer of a node.
@@ -29,12 +29,8 @@ pub(super) struct Nodes<'a> {
 
 impl<'a> Nodes<'a> {
     /// A node that has left counts as failed for as long as the cluster misses it: as a voter, or as the holder of a shard copy.
-    ///
-    /// # Errors
-    /// A node may be too old for the requests.
-    pub(super) fn of(services: &'a CcrServices, context: &'a Context) -> Result<Self> {
+    pub(super) fn of(services: &'a CcrServices, context: &'a Context) -> Self {
         let state = services.cluster.state();
-        state.require_feature_level(feature_level::LOST_WRITES, "[_lost_writes]")?;
         let copies = state.routing.values().flat_map(|index| index.shards.iter().flatten());
         let holders = copies.filter_map(|copy| copy.unassigned.as_ref()?.last_node.as_ref());
         let holders: BTreeSet<&NodeId> = holders.filter(|node| !state.nodes.contains_key(*node)).collect();
@@ -46,7 +42,7 @@ impl<'a> Nodes<'a> {
         let gone = |node: String| NodeFailure { error: Error::unreachable(format!("the node [{node}] has left the cluster")), node };
         let failures = holders.iter().map(|node| node.0.clone()).chain(voters).map(gone).collect();
         let answering = state.nodes.values().map(|node| (node.id.clone(), node.name.clone())).collect();
-        Ok(Self { services, context, answering, failures })
+        Self { services, context, answering, failures }
     }
 
     /// Returns the responses of the nodes that answer.

@@ -118,7 +118,7 @@ pub async fn read(
     if !(1..=ENTRIES_MAX).contains(&size) {
         return Err(Error::illegal_argument(format!("[size] must be between 1 and {ENTRIES_MAX}")));
     }
-    let mut nodes = Nodes::of(services, context)?;
+    let mut nodes = Nodes::of(services, context);
     files_of(&mut nodes, index).await?;
     let mut walk = Walk::new(index, &selection.ids, selection.after.as_ref());
     let page = walk.writes(&mut nodes, size, highest).await;
@@ -147,7 +147,7 @@ pub async fn read(
 /// replayed until then stays so.
 #[tandem_common::boxed]
 pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRequest) -> Result<Report> {
-    let (mut nodes, mut report) = (Nodes::of(services, context)?, Report::default());
+    let (mut nodes, mut report) = (Nodes::of(services, context), Report::default());
     let (Selection { ids, after }, deadline) = (&request.selection, clock::now() + WORK_LIMIT);
     let mut indices = Vec::new();
     if let Some(index) = &request.index {
@@ -193,7 +193,7 @@ pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRe
 #[tandem_common::boxed]
 pub async fn discard(services: &CcrServices, context: &Context, index: &str, selection: Selection) -> Result<Report> {
     require(services, context, index, &[READ[0], READ[1], INDEX])?;
-    let (mut nodes, mut discarded) = (Nodes::of(services, context)?, 0u64);
+    let (mut nodes, mut discarded) = (Nodes::of(services, context), 0u64);
     files_of(&mut nodes, index).await?;
     let (mut walk, deadline) = (Walk::new(index, &selection.ids, selection.after.as_ref()), clock::now() + WORK_LIMIT);
     while !walk.is_done && clock::now() < deadline {

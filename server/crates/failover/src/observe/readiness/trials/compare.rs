@@ -60,7 +60,7 @@ pub(super) async fn run(services: &CcrServices, mut plan: Plan, mut heard: Heard
 async fn greet(services: &CcrServices, plan: &Plan, heard: &mut Heard) -> Result<Option<Peer>> {
     let context = Context::background(ACTION);
     let (peer, listed) = members::list(services, &context, &plan.scope.alias, None, GREETING_LIMIT).await?;
-    if lineage::are_both_upgraded(&services.cluster.state(), &listed.position) {
+    if lineage::has_position(&listed.position) {
         return Ok(Some(peer));
     }
     *heard = Heard::default();

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, Result, Subject, blocking, feature_level, log};
+use tandem_common::{Context, Error, Result, Subject, blocking, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tokio::sync::watch;
@@ -97,9 +97,6 @@ tandem_action::requests! {
 /// There is none, or the cluster manager does not answer.
 #[tandem_common::boxed]
 pub(super) async fn result(services: &CcrServices, scope: Scope, want: Want) -> Result<Trials> {
-    if services.cluster.state().feature_level < feature_level::TRIALS {
-        return Err(Error::illegal_argument("they begin when every node of this cluster is upgraded"));
-    }
     let context = Context::with_timeout(Subject::Node, ACTION, if want == Want::Last { ANSWER_LIMIT } else { ANSWER_LIMIT + WAIT_MAX });
     let found = ask_manager(services, &context, GetTrials(scope, want)).await?;
     found.ok_or_else(|| Error::ResourceNotFound { reason: "the first ones have not ended yet".to_owned() })
@@ -136,7 +133,7 @@ pub(crate) fn start(services: &CcrServices) {
             let wanted_from: Option<Instant> = *wishes.borrow_and_update();
             let last = rounds.last.borrow().clone();
             let follows = !state.replications.is_empty() || state.groups.values().any(|group| group.is_followed());
-            let is_on_duty = follows && services.cluster.is_manager() && state.feature_level >= feature_level::TRIALS;
+            let is_on_duty = follows && services.cluster.is_manager();
             let mut pause = PAUSE_MIN;
             if !is_on_duty {
                 rounds.last.send_replace(None);
