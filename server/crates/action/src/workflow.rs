@@ -134,12 +134,14 @@ pub enum Progress<Output> {
 
 /// Drives the runs of a workflow whenever this node is the cluster manager.
 pub fn start<W: Workflow>(workflow: W) {
-    let (tasks, cluster) = (workflow.node().tasks.clone(), workflow.node().cluster.clone());
+    let tasks = workflow.node().tasks.clone();
+    let cluster = workflow.node().cluster.clone();
     let mut drivers = Reconciler::restarting(&tasks, W::NAME);
     tasks.spawn("workflows", async move {
         let reconcile = |state: &ClusterState| {
             let running = W::running(state);
-            let wanted = running.iter().filter(|_| cluster.is_manager()).map(|&(id, _)| (id.clone(), ()));
+            let driven = if cluster.is_manager() { running.as_slice() } else { &[] };
+            let wanted = driven.iter().map(|&(id, _)| (id.clone(), ()));
             drivers.reconcile(wanted, |id, ()| drive(workflow.clone(), id.clone()));
             if running.is_empty() { SETTLED_INTERVAL } else { MANAGER_INTERVAL }
         };
@@ -178,19 +180,29 @@ fn step_of<W: Workflow>(state: &ClusterState, id: &str) -> Option<W::Step> {
 
 /// Repeats the step that a run has in `state`. Returns a state in which it has another, or `None` if this node has nothing more to do.
 async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterState>) -> Option<Arc<ClusterState>> {
-    let (cluster, step) = (&workflow.node().cluster, step_of::<W>(&state, id)?);
+    let cluster = &workflow.node().cluster;
+    let step = step_of::<W>(&state, id)?;
     log::info!(workflow = W::NAME, id, ?step, "a workflow takes a step");
+
     let is_current = |now: &ClusterState| step_of::<W>(now, id) == Some(step);
-    let (began, mut committed, mut backoff) = (clock::now(), None::<Instant>, Backoff::new(W::PAUSES.0, W::PAUSES.1, Duration::ZERO));
+    let began = clock::now();
+    let mut committed: Option<Instant> = None;
+    let mut backoff = Backoff::new(W::PAUSES.0, W::PAUSES.1, Duration::ZERO);
+
     while is_current(&state) {
         let seen = find::<W>(&state, id)?;
-        let (mut record, Position { detail, since_millis, timeout, .. }) = ((*seen).clone(), W::position(&seen));
+        let mut record = (*seen).clone();
+        let Position { detail, since_millis, timeout, .. } = W::position(&seen);
         let waited = || since_millis.map_or_else(|| began.elapsed(), clock::wall_since);
+
         let moved = || Error::IllegalState { reason: format!("the {} has gone on", W::NAME) };
         let attempt = workflow.attempt(id, &mut record, waited());
         let attempted = cluster.while_holds(attempt, |now| !W::INTERRUPTS || is_current(now), moved).await;
+
         let pause = if matches!(attempted, Ok(Attempt::Settled)) && detail.is_empty() { SETTLED_INTERVAL } else { backoff.step() };
         let progress = decide(attempted, timeout, waited(), |error| W::on_error(&seen, error));
+
+        // A changed record is committed at once. A changed detail is only for display, so it is committed at intervals.
         let is_due = match &progress {
             Progress::Wait(now) => record != *seen || (*now != detail && committed.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL)),
             Progress::Advance(_) | Progress::Retreat(_) => true,
@@ -200,6 +212,8 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
             // If it fails, the step is attempted again, or has been left.
             let _ = workflow.commit(id, record, progress).await;
         }
+
+        // The next attempt again needs a quorum to confirm this cluster manager.
         let pausing = Context::with_timeout(Subject::Node, ACTION, pause);
         cluster.wait_for(&pausing, |now| (!is_current(now) || W::has_news(id, &state, now)).then_some(())).await;
         state = confirmed_state(cluster).await?;
@@ -225,6 +239,7 @@ fn decide<Output>(
             OnError::Retry => error.to_string(),
         },
     };
+
     match timeout.filter(|timeout| waited >= timeout.limit.saturating_add(timeout.margin)) {
         Some(Timeout { name, limit, .. }) => Progress::Retreat(AbortCause::TimedOut { parameter: name, limit, detail }),
         None => Progress::Wait(detail),

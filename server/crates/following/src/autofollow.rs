@@ -25,13 +25,13 @@ const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow");
 /// The action name shown in `_tasks`.
 const TASK: Action = Action("cluster:admin/plugins/replication/autofollow[c]");
 /// How often to check whether this node is the cluster manager, in addition to on every cluster state change.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const MANAGER_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the leader may hold a long poll if nothing changes. Failed starts that are due are retried after each poll.
 const POLL_WAIT: Duration = Duration::from_secs(30);
 /// Added to the poll wait to give the request timeout.
 const POLL_GRACE: Duration = Duration::from_secs(15);
 /// How long a start may take.
-const START_LIMIT: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait for a running bootstrap to finish before reevaluating the rule.
 const SLOT_WAIT: Duration = Duration::from_secs(5);
 /// The initial backoff after a failed request. It doubles on each retry.
@@ -43,7 +43,7 @@ const RETRY_SPREAD: Duration = Duration::from_millis(250);
 /// The delay before retrying a start that failed with a transient error.
 const RETRY_START: Duration = Duration::from_secs(5);
 /// The time allowed per round for comparing the histories of existing indices with their leaders'.
-const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
+const EXAMINE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many indices are compared concurrently.
 const EXAMINED_AT_ONCE: usize = 32;
 
@@ -52,11 +52,11 @@ pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("autofollow", async move {
         let mut running = Reconciler::new(&services.tasks, "autofollow-rule");
-        let look = |state: &ClusterState| {
+        let pass = |state: &ClusterState| {
             reconcile(&services, state, &mut running);
-            LOOK_INTERVAL
+            MANAGER_INTERVAL
         };
-        services.cluster.for_each_state(look).await;
+        services.cluster.for_each_state(pass).await;
     });
 }
 
@@ -65,11 +65,13 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let is_manager = services.cluster.is_manager();
     let rules = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused);
     let wanted: BTreeMap<_, _> = rules.map(|(key, rule)| ((key, serde_json::to_string(&**rule).unwrap_or_default()), rule)).collect();
+
     running.keys().filter(|task| !wanted.contains_key(*task)).for_each(|(key, _)| services.rules.forget(key));
     for ((key, _), rule) in &wanted {
         // Clear a recorded failure once an operator has started the index.
         services.rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
     }
+
     running.reconcile(wanted, |(key, _), rule| RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule) }.run());
 }
 
@@ -96,7 +98,7 @@ impl RuleTask {
     /// Pauses the rule after a user cancelled its task. The rule stays paused until resumed; the state change ends this task.
     async fn pause_after_cancel(&self) {
         let pause = || async {
-            let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
+            let context = Context::with_timeout(Subject::Node, ACTION, START_TIMEOUT);
             self.services.cluster.submit(&context, pause_command(&self.services.cluster.state(), &self.rule)).await
         };
         _ = retry(Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD), pause, Error::is_retryable).await;
@@ -105,14 +107,19 @@ impl RuleTask {
 
     async fn carry_out(&self) {
         let progress = &self.services.rules;
-        let (mut known, mut definitions_due, mut noted) = (String::new(), clock::now(), None);
+        let mut known = String::new();
+        let mut definitions_due = clock::now();
+        let mut noted = None;
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
+
         loop {
             match self.ask(&known).await {
                 Ok(response) => {
                     progress.record_poll(&self.key, None);
                     progress.keep(&self.key, |leader, _| response.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
+
+                    // Cluster metadata comes before the indices, which may need it.
                     if !self.rule.templates.is_empty() || !self.rule.kept.is_empty() {
                         self.take_definitions(&response, &mut definitions_due, &mut noted).await;
                     } else if self.services.cluster.state().follow_rules.contains_key(&self.key)
@@ -120,6 +127,7 @@ impl RuleTask {
                     {
                         log::warn!(rule = self.key, %error, "the state of the leader was not noted");
                     }
+
                     tokio::join!(self.report_taken(&response), self.follow_new(&response));
                     known = response.known;
                 }
@@ -135,8 +143,11 @@ impl RuleTask {
     }
 
     async fn ask(&self, known: &str) -> Result<wire::WatchIndicesResponse> {
-        let (wait, state, rule) = (self.poll_wait(), self.services.cluster.state(), &*self.rule);
-        let (position, wait_millis) = (state.position_of_rule(rule).cloned(), u32::try_from(wait.as_millis()).unwrap_or(u32::MAX));
+        let wait = self.poll_wait();
+        let state = self.services.cluster.state();
+        let rule = &*self.rule;
+        let position = state.position_of_rule(rule).cloned();
+        let wait_millis = u32::try_from(wait.as_millis()).unwrap_or(u32::MAX);
         let request = wire::WatchIndicesRequest { known: known.to_owned(), wait_millis, ..watch_request(&state, rule) };
         drop(state);
         listing::after(&self.services, &rule.leader_alias, position.as_ref(), request, wait + POLL_GRACE).await
@@ -148,18 +159,21 @@ impl RuleTask {
         let state = self.services.cluster.state();
         // A group records the state that its indices are from with their metadata.
         let is_plain = state.follow_rules.contains_key(&self.key);
-        let indices: Vec<&String> = there.indices.iter().filter(|_| is_plain).map(|index| &index.uuid).collect();
+        let indices: Vec<&String> = if is_plain { there.indices.iter().map(|index| &index.uuid).collect() } else { Vec::new() };
         let hash = Some(BuildHasherDefault::<DefaultHasher>::default().hash_one((&there.templates, &there.definitions, indices)));
-        let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
-        if let Some(position) = lineage::read(&there.position).filter(|_| !is_noted) {
-            // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
-            let is_first = noted.is_none() || state.position_of_rule(&self.rule).is_none();
-            let replaced = if is_first { definitions::changes(&state, &self.rule, there).unwrap_or_default() } else { Vec::new() };
-            let replaced = replaced.into_iter().map(|(_, change)| (change.kind, change.name)).collect();
-            let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position, replaced });
-            self.services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, START_LIMIT), note).await?;
-            *noted = hash;
+        if *noted == hash && state.position_of_rule(&self.rule).is_some() {
+            return Ok(());
         }
+        let Some(position) = lineage::read(&there.position) else { return Ok(()) };
+
+        // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
+        let is_first = noted.is_none() || state.position_of_rule(&self.rule).is_none();
+        let replaced = if is_first { definitions::changes(&state, &self.rule, there).unwrap_or_default() } else { Vec::new() };
+        let replaced = replaced.into_iter().map(|(_, change)| (change.kind, change.name)).collect();
+
+        let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position, replaced });
+        self.services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, START_TIMEOUT), note).await?;
+        *noted = hash;
         Ok(())
     }
 
@@ -175,15 +189,18 @@ impl RuleTask {
     /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices behave the same after a promotion.
     /// A source that does not hear of changes says when that is `due` again.
     async fn take_definitions(&self, there: &wire::WatchIndicesResponse, due: &mut Instant, noted: &mut Option<u64>) {
-        let (services, rule) = (&self.services, &*self.rule);
+        let services = &self.services;
+        let rule = &*self.rule;
         if clock::now() < *due {
             return;
         }
+
         let allowed = roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref());
         let taken = match allowed.and(self.note_position(there, noted).await) {
             Ok(()) => services.source(&rule.leader_alias).take_definitions(services, rule, there, due).await,
             refused => refused,
         };
+
         if let Err(error) = &taken {
             log::warn!(rule = self.key, %error, "some of the leader's cluster metadata was not replicated");
         }
@@ -200,6 +217,8 @@ impl RuleTask {
             if start.is_empty() {
                 return;
             }
+
+            // Each bootstrap of this round holds a slot until its shards have started.
             copying.retain(|index| is_copying(&state, index));
             let limit = AUTOFOLLOW_STARTS.get(&state);
             let free = limit.saturating_sub(copying.len());
@@ -209,6 +228,7 @@ impl RuleTask {
                 self.services.cluster.wait_for(&context, done).await;
                 continue;
             }
+
             let batch: Vec<(String, String)> = start.into_iter().take(free).collect();
             tandem_common::join_all(batch.iter().map(|(leader, follower)| self.start_one(leader, follower))).await;
             copying.extend(batch.into_iter().map(|(_, follower)| follower));
@@ -226,8 +246,10 @@ impl RuleTask {
             accepts_filtered_source: self.rule.accepts_filtered_source,
             ..StartRequest::default()
         };
-        let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
+        let context = Context::with_timeout(Subject::Node, ACTION, START_TIMEOUT);
         let failure = api::start(&self.services, &context, request).await.err();
+
+        // The record tells the next round when to try again.
         let now = clock::wall_millis();
         let retry_millis = failure.as_ref().map_or(0, |error| now + millis(retry_after(&self.services.cluster.state(), error)));
         match &failure {
@@ -243,7 +265,7 @@ impl RuleTask {
         let attempts = self.services.rules.of(&self.key).attempts;
         let (_, mut taken) = candidates(&self.rule, there, &self.services.cluster.state(), &attempts, clock::wall_millis());
         taken.retain(|(leader, _)| !attempts.contains_key(leader));
-        let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_LIMIT);
+        let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_TIMEOUT);
         join_in_batches(EXAMINED_AT_ONCE, taken.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
     }
 
@@ -251,10 +273,11 @@ impl RuleTask {
         let leader = (self.rule.leader_alias.as_str(), self.rule.roles.as_ref());
         let examined = Box::pin(resync::examine(&self.services, context, leader, leader_index, follower_index));
         let error = match clock::timeout(context.remaining(), examined).await {
-            Some(Ok(Some(obstacle))) => obstacle.error(follower_index),
+            Some(Ok(Some(blocker))) => blocker.error(follower_index),
             // Also used if the histories could not be compared: following this advice loses no data.
             _ => resync::left_to_operator(leader_index, follower_index),
         };
+
         log::warn!(rule = self.key, leader_index, follower_index, %error, "the name of a follower is taken");
         let attempt =
             Attempt { follower_index: follower_index.to_owned(), at_millis: clock::wall_millis(), failure: Some(error), retry_millis: 0 };
@@ -305,11 +328,13 @@ fn candidates(
     attempts: &BTreeMap<String, Attempt>,
     now_millis: i64,
 ) -> (Vec<Pair>, Vec<Pair>) {
-    let (mut start, mut taken) = (Vec::new(), Vec::new());
+    let mut start = Vec::new();
+    let mut taken = Vec::new();
     // Such a group starts its members itself.
     if state.groups.values().any(|group| group.rule.name == rule.name && group.takes_metadata()) {
         return (start, taken);
     }
+
     let came_from_here = |index: &wire::WatchedIndex| !index.leader_cluster.is_empty() && index.leader_cluster == state.cluster_uuid;
     for index in there.indices.iter().filter(|index| names::is_visible(index) && !came_from_here(index)) {
         let Some(follower) = rule.follower_of(&index.name) else { continue };
@@ -317,6 +342,7 @@ fn candidates(
         if is_followed(state, rule, &index.name, &follower) || state.lifecycle.was_deleted(&IndexUuid(index.uuid.clone())) {
             continue;
         }
+
         let pair = (index.name.clone(), follower);
         let waits = attempts.get(&index.name).is_some_and(|attempt| attempt.retry_millis > now_millis);
         if state.has_real_index(&pair.1) || state.replications.contains_key(&pair.1) {

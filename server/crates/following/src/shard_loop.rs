@@ -76,8 +76,11 @@ pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl 
             Ok(ControlFlow::Break(())) => return,
             Err(error) => error,
         };
+
         note(&error);
         let Err(error) = work.recover(error).await else { continue };
+
+        // If the pause is not committed, the work goes on and meets the error again.
         if retries.on_error(&error) == OnError::Pause && !work.is_excused(&error) && pause(error.clone()).await {
             return;
         }

@@ -80,6 +80,7 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
     // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
+
     // A delayed follower stays until the deletion is released.
     if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index)) {
         return Ok(None);
@@ -88,17 +89,24 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
     if state.migration_places_aliases(index) {
         return Ok(None);
     }
+
     let there = listing::of_leader(services, entry).await?;
     if !listing::is_deleted(&there, entry) {
         return Ok(None);
     }
-    let (follower_index, epoch, replacements) = (index.to_owned(), entry.epoch, sources::unfinished(services, entry, &there).await);
+
+    let follower_index = index.to_owned();
+    let epoch = entry.epoch;
+    let replacements = sources::unfinished(services, entry, &there).await;
     if replacements.is_empty() && DELETE_WITH_LEADER.get(&state) {
         log::info!(index, "the leader index was deleted; deleting its follower");
         let terms = retired::highest_op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
-        let (highest_op_term, position) = (terms.into_values().next(), lineage::read(&there.position));
+        let highest_op_term = terms.into_values().next();
+        let position = lineage::read(&there.position);
         return Ok(Some(Command::AbandonReplication(AbandonReplication { follower_index, epoch, highest_op_term, position })));
     }
+
+    // The follower stays. It keeps its aliases only while a replacement is being copied.
     if replacements.is_empty() && entry.replaced_by.is_empty() && entry.aliases_due.is_none() {
         drop_aliases(&services.cluster, entry).await;
     } else {

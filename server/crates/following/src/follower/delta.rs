@@ -33,9 +33,12 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     let indices = &task.services.indices;
     let delta = Delta { index: task.metadata(entry)?, key: (entry.follower_uuid.clone(), task.number), id };
     let switching = || Context::with_timeout(Subject::Node, ACTION, SWITCH_LIMIT);
+
+    // An earlier attempt has switched, and only its report is missing.
     if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
         return indices.report_switched(&switching(), &delta, &shard, &made).await;
     }
+
     if let Some(shared) = shared_history(task, entry, &delta, &shard).await? {
         return indices.resync_in_place(&switching(), delta, shard, shared).await;
     }
@@ -46,6 +49,8 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     let room = Room { services: &task.services, key: &delta.key, progress: &progress };
     let prepared = prepare(task, entry, &shard, id, &room).await;
     drop(turn);
+
+    // Nobody has asked for an automatic resync, so it frees the disk and waits for room.
     if let Err(error @ Error::DiskFull { .. }) = &prepared
         && is_lossless(entry, task.number)
     {
@@ -54,6 +59,7 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
         shard.discard_delta().await?;
         room.wait().await;
     }
+
     let prepared = prepared?;
     progress.end();
     // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
@@ -83,6 +89,7 @@ async fn shared_history(task: &ShardTask, entry: &ReplicationEntry, delta: &Delt
     if here.global_checkpoint < end {
         return Err(Error::ShardNotReady { reason: format!("the replicas of {} do not have operation [{end}] yet", shard.shard_id()) });
     }
+
     let lineage = if compared.forked { read_lineage(&compared.lineage)? } else { here.lineage.clone() };
     match renew_lease(&task.services, &state, entry, &delta.index, task.number, end, Some(&here.lineage)).await {
         Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(None),
@@ -103,14 +110,18 @@ async fn prepare(
         progress.begin(0, 0);
         room.check().await?;
     }
+
+    // The leader pins a state of its shard until the end.
     let state = task.services.cluster.state();
     let remote = task.services.remotes.get(&state, &entry.leader_alias)?;
     let calls = remote.calls().await?;
     let (lease_id, lease_source) = lease_of(&state, state.index(&task.index)?, task.number);
     let request = shard.request_delta(&lease_id, &lease_source).await?;
-    let (leader, leases) = (shard_ref(entry, task.number), leased_log::follower_leases(shard, &entry.leader_cluster));
+    let leader = shard_ref(entry, task.number);
+    let leases = leased_log::follower_leases(shard, &entry.leader_cluster);
     let begun = RemoteDelta::begin(&calls, leader.clone(), DeltaRequest { whole_log: !leases.is_empty(), ..request }, progress).await;
     let pinned = remote.noted(&calls, begun).await?;
+
     let prepared = async {
         let folder = task.services.indices.shard_folder(&(entry.follower_uuid.clone(), task.number));
         let whole_log = !leases.is_empty() && leased_log::build((&calls, &leader), (shard, folder), &pinned.described()?, leases).await?;
@@ -131,11 +142,14 @@ async fn read(
 ) -> Result<PreparedGeneration> {
     let begin = pinned.described()?;
     task.catch_up_mapping(entry, shard, begin.mapping_version).await?;
-    let (index, saved) = (task.metadata(entry)?, task.services.indices.saved_file(&task.index, task.number));
+    let index = task.metadata(entry)?;
+    let saved = task.services.indices.saved_file(&task.index, task.number);
     let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log };
     if !is_lossless(entry, task.number) {
         return shard.prepare_delta(begin, pinned, order).await;
     }
+
+    // An automatic resync must neither lose an operation nor fill the disk.
     auto_resync::check_source(task, entry, shard, begin.shared).await?;
     room.check().await?;
     task.services.follow_progress(room.key).unwrap_or_default().forget_failure();

@@ -26,9 +26,12 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
     if resync::waits(entry, task.number) {
         return Ok(false);
     }
+
     // Read before the leader is asked, so that nothing in it is newer than the answers.
     let state = task.services.cluster.state();
     let (here, response) = resync::ask_leader_to_compare(&task.services, &ShardPair::of(entry, task.number)).await?;
+
+    // Without a delay, a delta resync follows any fork.
     let Some(index) = state.index_by_uuid(&entry.follower_uuid).filter(|index| state.holds_back(index)) else {
         if response.forked {
             log::info!(index = task.index, shard = task.number, "the leader has switched to another history; following it");
@@ -36,6 +39,7 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
         }
         return Ok(response.forked);
     };
+
     if response.lineage.is_empty() {
         return Ok(false);
     }
@@ -51,7 +55,8 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
 /// Returns the fork at which `leader` has left the history of a follower shard. Returns `None` if the two differ for another reason: then
 /// the leader has lost operations, and the follower may hold their only copy. Pure.
 fn fork_of(shard: u32, here: &HistoryState, leader: Lineage) -> Option<LeaderFork> {
-    let (fork_point, end) = (here.lineage.fork_point(&leader)?, here.max_seq_no);
+    let fork_point = here.lineage.fork_point(&leader)?;
+    let end = here.max_seq_no;
     let is_deliberate = end <= fork_point || leader.forks.iter().any(|fork| fork.fork == fork_point);
     let is_shared = here.lineage.last_shared(end, &leader, end) == Some(end.min(fork_point));
     let parents = leader.forks.into_iter().map(|fork| (fork.parent, fork.fork)).collect();
@@ -71,9 +76,12 @@ async fn follow_delayed(
     here: &HistoryState,
     fork: LeaderFork,
 ) -> Result<()> {
-    let (number, fork_point, leader) = (task.number, fork.seq_no, describe(task, entry).await?);
+    let number = task.number;
+    let fork_point = fork.seq_no;
+    let leader = describe(task, entry).await?;
     let has_other_mapping =
         state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.has_applied_abandoned_mapping(index, &leader));
+
     let (shards, why) = if has_other_mapping {
         // An open store cannot go back to an earlier mapping.
         ((0..index.number_of_shards()).collect(), "it has applied a mapping that the leader gave up")
@@ -84,6 +92,7 @@ async fn follow_delayed(
     } else {
         return cross(task, entry, fork, leader).await;
     };
+
     log::warn!(index = task.index, shard = number, why, "a delayed follower takes a delta resync, and loses its earlier consistent points");
     want_deltas(task, entry, shards, &leader).await
 }
@@ -101,7 +110,8 @@ async fn lease_after(
     let mut renewed = renew_lease(&task.services, state, entry, index, task.number, last, Some(&here.lineage)).await;
     if here.max_seq_no > fork_point && renewed.as_ref().is_ok_and(|response| !response.held_at_fork) {
         // A leader of an older release moves no lease backwards.
-        let (shard, (lease_id, _)) = (Some(shard_ref(entry, task.number)), lease_of(state, index, task.number));
+        let shard = Some(shard_ref(entry, task.number));
+        let (lease_id, _) = lease_of(state, index, task.number);
         task.services
             .remotes
             .get(state, &entry.leader_alias)?
@@ -109,6 +119,7 @@ async fn lease_after(
             .await?;
         renewed = renew_lease(&task.services, state, entry, index, task.number, last, None).await;
     }
+
     match renewed {
         Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(false),
         renewed => renewed.map(|_| true),
@@ -121,10 +132,12 @@ async fn cross(task: &ShardTask, entry: &ReplicationEntry, fork: LeaderFork, lea
     let command = CrossFork { follower: entry.follower_uuid.clone(), epoch: entry.epoch, fork, leader: Arc::new(leader) };
     let command = Command::Delay(Box::new(DelayCommand::CrossFork(command)));
     let state = task.services.cluster.submit(&Context::background(ACTION), command).await?;
+
     let Some(shard) = state.index_by_uuid(&entry.follower_uuid).and_then(|index| index.shards.get(task.number as usize)) else {
         return Ok(());
     };
-    let (context, key) = (Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT), (entry.follower_uuid.clone(), task.number));
+    let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
+    let key = (entry.follower_uuid.clone(), task.number);
     task.services.indices.wait_for_primary_term(&context, &key, shard.primary_term).await
 }
 

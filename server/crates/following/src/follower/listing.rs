@@ -1,4 +1,4 @@
-//! Asks a leader which indices it has, unless it was put back to an older state than this cluster has seen.
+//! Asks a leader which indices it has, unless it was rolled back to an older state than this cluster has seen.
 
 use crate::calls::CALL_LIMIT;
 use crate::{CcrServices, lineage, roles};
@@ -11,7 +11,7 @@ use tandem_state::{ReplicationEntry, UseRoles};
 /// Lists the indices of a leader that descends from `position`.
 ///
 /// # Errors
-/// The leader does not answer within `limit`, or was put back to an older state.
+/// The leader does not answer within `limit`, or was rolled back to an older state.
 pub(crate) async fn after(
     services: &CcrServices,
     alias: &str,

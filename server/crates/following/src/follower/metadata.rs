@@ -26,6 +26,8 @@ pub(super) async fn sync_from_leader(
     let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
         return Err(Error::IndexNotFound { index: follower.to_owned() });
     };
+
+    // An alias moves only when the index that gains it is complete here.
     if !super::replacements::lost_aliases(index, leader).is_empty() {
         super::sources::keep_aliases(services, follower, entry).await?;
     }
@@ -36,15 +38,19 @@ pub(super) async fn sync_from_leader(
         Err(error) => log::warn!(index = follower, %error, "cannot tell whether an alias has left another index"),
         Ok(()) => {}
     }
+
     let aliases_withheld = crate::withheld::of(&services.cluster.state(), &entry.leader_alias, leader, &gained);
     let command = SyncFollower {
         aliases_withheld,
         leader_position,
         ..SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings)
     };
+
+    // The index must be able to open again with the new analyzers.
     if command.reopen {
         crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;
     }
+
     let names: Vec<&str> = command.changes.iter().map(|(key, _)| key).collect();
     log::info!(index = follower, settings = names.join(","), command.reopen, "the leader's metadata are taken over");
     services.cluster.submit(context, Command::SyncFollower(command)).await.map(|_| ())
@@ -78,6 +84,7 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
     if closed.is_empty() || !services.cluster.is_manager() {
         return;
     }
+
     let services = services.clone();
     services.tasks.clone().spawn("reopen-followers", async move {
         let command = SetIndexState { uuids: closed, state: IndexState::Open };

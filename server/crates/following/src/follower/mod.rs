@@ -49,14 +49,14 @@ pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("follow", async move {
         let mut running = Reconciler::new(&services.tasks, "follower-task");
-        let look = |state: &ClusterState| {
+        let pass = |state: &ClusterState| {
             reconcile(&services, state, &mut running);
             services.prune_progress();
             services.sources.iter().for_each(|source| source.prune(&services, state));
             metadata::reopen(&services, state);
             PAUSE_PER_HUNDRED * u32::try_from(state.replications.len() / 100).unwrap_or(u32::MAX)
         };
-        services.for_each_change(look).await;
+        services.for_each_change(pass).await;
     });
 }
 
@@ -71,10 +71,16 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
 
 /// Runs the work of the source on a shard, and lists it in `_tasks`, until it is dropped or has paused the index.
 async fn follow_shard(services: CcrServices, index: String, entry: Arc<ReplicationEntry>, number: u32) {
-    let (services, index, epoch, key) = (&services, index.as_str(), entry.epoch, (entry.follower_uuid.clone(), number));
+    let services = &services;
+    let index = index.as_str();
+    let epoch = entry.epoch;
+    let key = (entry.follower_uuid.clone(), number);
+
+    // A failure of an earlier task says nothing about this one.
     if let Some(progress) = services.follow_progress(&key) {
         progress.forget_failure();
     }
+
     let note = |error: &Error| {
         if let Some(progress) = services.follow_progress(&key) {
             progress.note_failure(error);
@@ -84,11 +90,13 @@ async fn follow_shard(services: CcrServices, index: String, entry: Arc<Replicati
         auto_pause::commit(services, index, epoch, Cause::Failed(number, &error)).await;
         true
     };
+
     loop {
         let context = Context::background(SHARD_TASK);
         let listed = services.task_manager.begin_for_cluster(&context, PersistentTask::Shard(index, number));
         let description = || format!("replication:{}:[{}][{number}] -> [{index}][{number}]", entry.leader_alias, entry.leader_index);
         services.task_manager.describe(context.task, description);
+
         let mut work = services.source_of(&entry).follow(services, index, number, epoch);
         tokio::select! {
             biased;
@@ -108,9 +116,12 @@ fn wanted<'a>(services: &CcrServices, state: &'a ClusterState) -> BTreeMap<TaskK
         if index_task::executor(state, entry) == Some(&services.cluster.local_node().id) {
             want(None);
         }
+
         // Check the index state: a closed index also has active copies during a recovery.
-        let has_leader = !entry.is_marked_deleted();
-        for shard in (0..index.number_of_shards()).filter(|_| has_leader && state.is_replicable(index)) {
+        if entry.is_marked_deleted() || !state.is_replicable(index) {
+            continue;
+        }
+        for shard in 0..index.number_of_shards() {
             if services.indices.active(&(index.uuid.clone(), shard)).is_some_and(|(_, role, _)| role == Role::Follower) {
                 want(Some(shard));
             }

@@ -40,11 +40,11 @@ pub async fn lagging(services: &CcrServices, context: &Context, copied: &[(Index
 /// Returns the checkpoints that a follower has yet to reach, or `None` if it has reached them. They are `awaited` from an earlier call, or
 /// else the leader's present ones; empty if the leader does not report them.
 pub(super) async fn lag(services: &CcrServices, context: &Context, index: &str, awaited: Option<Checkpoints>) -> Option<Checkpoints> {
-    let look = || observe(services, context, index);
+    let poll = || observe(services, context, index);
     let awaited = match awaited.filter(|awaited| !awaited.is_empty()) {
         Some(awaited) => awaited,
         None => {
-            let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, look, |seen: &Promoted| seen.leader_answered).await;
+            let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, poll, |seen: &Promoted| seen.leader_answered).await;
             let shards = services.cluster.state().indices.get(index).map(|index| index.shards.len());
             if !seen.leader_answered || shards != Some(seen.shards.len()) {
                 return Some(Checkpoints::new());
@@ -52,11 +52,12 @@ pub(super) async fn lag(services: &CcrServices, context: &Context, index: &str, 
             seen.shards.into_iter().map(|shard| (shard.shard_id, shard.leader_checkpoint)).collect()
         }
     };
+
     let has_reached = |seen: &Promoted| {
         awaited
             .iter()
             .all(|(id, checkpoint)| seen.shards.iter().any(|shard| shard.shard_id == *id && shard.follower_checkpoint >= *checkpoint))
     };
-    let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, look, has_reached).await;
+    let seen = poll_until(LOOK_INTERVAL, CATCH_UP_WAIT, poll, has_reached).await;
     (!has_reached(&seen)).then_some(awaited)
 }

@@ -49,6 +49,7 @@ impl Room<'_> {
         if needed < space.available && !would_flood {
             return Ok(());
         }
+
         let node = self.services.cluster.local_node().name.clone();
         let amount = if needed == 0 { "a resync".to_owned() } else { format!("about {} more", format_bytes(needed)) };
         Err(Error::DiskFull { reason: format!("node [{node}] has no room for {amount} below [{DISK_FLOOD}]; the old copy is kept") })

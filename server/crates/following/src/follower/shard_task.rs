@@ -47,7 +47,7 @@ const APPLIED_PAUSE: Duration = Duration::from_millis(2);
 /// How often the retention lease is renewed while operations arrive.
 const RENEW_BUSY: Duration = Duration::from_secs(1);
 
-/// The leader index, and the state of its cluster that a follower outside groups notes with what it takes.
+/// The leader index, and the state of its cluster that a follower outside groups records with the metadata that it applies.
 type Described = (IndexMetadata, Option<StatePosition>);
 
 /// The task that replicates one follower shard during one epoch.
@@ -73,22 +73,25 @@ impl ShardWork for ShardTask {
     }
 
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
-        (self.began, self.history) = (clock::now(), self.local_history());
+        self.began = clock::now();
+        self.history = self.local_history();
         self.follow(backoff).await.map(ControlFlow::Break)
     }
 
     async fn recover(&mut self, error: Error) -> Result<()> {
         let Err(error) = self.follow_fork(error).await else { return Ok(()) };
+
         if let Some(entry) = self.entry().filter(|entry| auto_resync::applies(self, entry, &error)) {
             return auto_resync::request(self, &entry).await;
         }
+
         if matches!(error, Error::IndexNotFound { .. }) && !self.is_excused(&error) {
             self.services.failover.drop_note(&self.services, &self.index, self.epoch).await;
         }
         Err(error)
     }
 
-    /// A group takes a deletion or a closing in its turn, with the rest of the metadata.
+    /// A group applies a deletion or a closing in order, with the rest of the metadata.
     fn is_excused(&self, error: &Error) -> bool {
         matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) && self.entry().is_none_or(|entry| entry.taken.is_some())
     }
@@ -100,6 +103,8 @@ impl ShardWork for ShardTask {
         if waits_for_turn || clock::now().saturating_duration_since(self.began) > RETRIES.longest {
             backoff.reset();
         }
+
+        // Writes on the leader wait for this index, so it retries quickly, and logs only at the pace of the backoff.
         let is_urgent = error.is_absence() && self.is_awaited();
         if !is_urgent || clock::now() >= self.quiet_until {
             let wait = backoff.step();
@@ -111,9 +116,11 @@ impl ShardWork for ShardTask {
                 log::warn!(index = self.index, shard = self.number, %error, retry_millis, "following was interrupted");
             }
         }
-        match is_urgent {
-            true => clock::sleep(RETRY_AWAITED).await,
-            false => self.wait_for_leader(error, self.quiet_until.saturating_duration_since(clock::now())).await,
+
+        if is_urgent {
+            clock::sleep(RETRY_AWAITED).await;
+        } else {
+            self.wait_for_leader(error, self.quiet_until.saturating_duration_since(clock::now())).await;
         }
     }
 }
@@ -143,21 +150,27 @@ impl ShardTask {
     /// Follows the fork of the leader's history that caused `error`; otherwise returns the error. So when an index is promoted, or fails
     /// back and becomes a follower, its own followers come along.
     async fn follow_fork(&self, error: Error) -> Result<()> {
-        let parted =
+        let has_diverged =
             matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. });
-        match self.entry().filter(|_| parted) {
-            // The error is outdated if the copy has crossed a fork meanwhile, by a command whose answer an earlier attempt did not get.
-            Some(entry) if fork::follow(self, &entry).await? || self.local_history() != self.history => Ok(()),
-            _ => Err(error),
+        if !has_diverged {
+            return Err(error);
         }
+        let Some(entry) = self.entry() else { return Err(error) };
+
+        // The error is outdated if the copy has crossed a fork meanwhile, by a command whose answer an earlier attempt did not get.
+        if fork::follow(self, &entry).await? || self.local_history() != self.history { Ok(()) } else { Err(error) }
     }
 
     /// Sleeps for `wait`, or less if an unreachable leader becomes reachable again.
     async fn wait_for_leader(&self, error: &Error, wait: Duration) {
         clock::sleep(wait.min(RETRIES.first)).await;
         let rest = wait.saturating_sub(RETRIES.first);
+        if !error.is_unreachable_or_timeout() {
+            return clock::sleep(rest).await;
+        }
+
         let remote = self.entry().and_then(|entry| self.services.remotes.get(&self.services.cluster.state(), &entry.leader_alias).ok());
-        match remote.filter(|_| error.is_unreachable_or_timeout()) {
+        match remote {
             Some(remote) => drop(clock::timeout(rest, remote.reachable()).await),
             None => clock::sleep(rest).await,
         }
@@ -171,10 +184,14 @@ impl ShardTask {
         // The copy may have come back promoted, before the reconcile loop has cancelled this task.
         let Some(entry) = self.entry() else { return Ok(()) };
         roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
+
+        // A pending resync comes first. It may replace the shard, which is therefore fetched again.
         if let Some(id) = entry.deltas.get(&self.number).and_then(ShardDelta::wanted) {
             delta::resync(self, &entry, shard, id).await?;
         }
         let shard = self.active_shard(&key).await?;
+
+        // The leader must retain the operations before they are read.
         let progress = self.services.follow_progress(&key).unwrap_or_default();
         let renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
         self.refuse_to_join_when_full(&entry)?;
@@ -183,15 +200,19 @@ impl ShardTask {
             let confirming = planted_bug::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard));
             self.services.tasks.spawn("promoted", confirming);
         });
+
         // A new primary can confirm the end of its translog only when its replicas have it.
         shard.wait_confirmed(shard.max_seq_no(), CALL_LIMIT).await;
-        let (feed, applied) = (Feed::new(self, &entry, &shard, &progress), Notify::new());
+
+        // These run side by side. The attempt is over as soon as one of them returns.
+        let feed = Feed::new(self, &entry, &shard, &progress);
+        let applied = Notify::new();
         tokio::select! {
             biased;
             outcome = self.apply_all(&feed, &shard, &progress, backoff, &applied) => outcome,
             () = feed.receive() => Ok(()),
             outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
-            () = self.services.failover.keep_note(&self.services, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
+            () = self.services.failover.keep_note(&self.services, &self.index, self.epoch, feed.sync_state.subscribe()), if self.keeps_metadata() => Ok(()),
             outcome = contact::keep(&self.services, &self.index, self.epoch, feed.incarnation.subscribe()), if self.keeps_metadata() => outcome,
         }
     }
@@ -200,7 +221,8 @@ impl ShardTask {
     /// not start it again.
     #[tandem_common::boxed]
     async fn active_shard(&self, key: &ShardKey) -> Result<Arc<IndexShard>> {
-        let (indices, context) = (&self.services.indices, Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT));
+        let indices = &self.services.indices;
+        let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
         let inactive = || Error::ShardNotReady { reason: format!("[{}][{}] is not active on this node", self.index, self.number) };
         indices.wait_for_primary_term(&context, key, PrimaryTerm(0)).await.map_err(|_| inactive())?;
         indices.active(key).map(|(shard, ..)| shard).ok_or_else(inactive)
@@ -219,6 +241,8 @@ impl ShardTask {
         loop {
             let mut batch = feed.take().await?;
             backoff.reset();
+
+            // The epoch, the roles and the room on the disk may all have changed since the last batch.
             let Some(entry) = self.entry() else { return Ok(()) };
             roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
             self.catch_up_metadata(&entry, shard, &batch).await?;
@@ -229,10 +253,12 @@ impl ShardTask {
                     std::mem::swap(&mut one.seq_no, &mut other.seq_no);
                 }
             });
+
             if !batch.operations.is_empty() {
                 self.refuse_blocked()?;
                 apply(shard, batch.operations, batch.leader_checkpoint, progress).await.inspect_err(|_| progress.count_failed_write())?;
             }
+
             feed.applied();
             if !batch.is_lease_fresh {
                 applied.notify_one();
@@ -274,6 +300,7 @@ impl ShardTask {
             let is_overridden = BLOCKS_WRITE.get(&entry.overrides) || BLOCKS_READ_ONLY.get(&entry.overrides);
             own.retain(|block| is_overridden || block.id == DISK_BLOCK);
         }
+
         let blocks: Vec<_> = state.global_blocks().into_iter().chain(own).filter(|block| block.id != REPLICATION_BLOCK).collect();
         // A pending settings sync, run by shard 0's task, may be about to lift the blocks.
         if !blocks.is_empty() && state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings == 0) {
@@ -287,26 +314,31 @@ impl ShardTask {
     async fn catch_up_metadata(&self, entry: &ReplicationEntry, shard: &IndexShard, batch: &Batch) -> Result<()> {
         if self.waits_for_group(entry) {
             planted!(MappingNotFetched, return Ok(()));
-            return match batch.operations.is_empty() {
-                true => Ok(()),
-                false => self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await,
-            };
+            if batch.operations.is_empty() {
+                return Ok(());
+            }
+            return self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await;
         }
-        let (mut have, taken_over) = self.services.cluster.state().received_versions(entry);
-        planted!(MappingNotFetched, have = u64::MAX);
-        let settings = self.keeps_metadata() && !has_versions(taken_over, batch.leader);
-        if have >= batch.mapping_version && !settings {
+
+        let (mut mapping_version, taken_over) = self.services.cluster.state().received_versions(entry);
+        planted!(MappingNotFetched, mapping_version = u64::MAX);
+        let has_new_settings = self.keeps_metadata() && !has_versions(taken_over, batch.leader);
+        if mapping_version >= batch.mapping_version && !has_new_settings {
             return Ok(());
         }
+
         let (mut leader, position) = self.describe_announced(entry, batch).await?;
         if entry.taken.is_none() {
             roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
         }
+
+        // A delayed follower only puts the metadata into its journal.
         let context = Context::background(ACTION);
         if metadata::hold_back(&self.services.cluster, &context, &self.index, &leader).await? {
             return Ok(());
         }
-        if settings && entry.taken.is_none() {
+
+        if has_new_settings && entry.taken.is_none() {
             metadata::sync_from_leader(&self.services, &context, &self.index, &leader, position.clone()).await?;
         }
         self.replace_mapping(&entry.follower_uuid, shard, &leader, position).await
@@ -318,18 +350,21 @@ impl ShardTask {
         entry.taken.is_some() && state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| !state.holds_back(index))
     }
 
-    /// Waits until the group has taken these versions of the leader's metadata, and the shard runs with them. A document must not be indexed
-    /// with an older mapping or older analyzers than the leader used.
+    /// Waits until the group has applied these versions of the leader's metadata, and the shard runs with them. A document must not be
+    /// indexed with an older mapping or older analyzers than the leader used.
     pub(super) async fn wait_for_group(&self, shard: &IndexShard, mapping: u64, settings: u64) -> Result<()> {
-        let (deadline, mut states) = (clock::now() + CALL_LIMIT, self.services.cluster.watch());
+        let deadline = clock::now() + CALL_LIMIT;
+        let mut states = self.services.cluster.watch();
         let key = (shard.shard_id().index_uuid.clone(), self.number);
         loop {
             let state = states.borrow_and_update().clone();
-            let index = state.index_by_uuid(&key.0).filter(|index| index.mapping.version >= mapping);
-            let index = index.filter(|_| state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings >= settings));
+            let has_settings = state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings >= settings);
+            let index = state.index_by_uuid(&key.0).filter(|index| has_settings && index.mapping.version >= mapping);
             if shard.is_closed() || clock::now() >= deadline {
                 return Err(Error::ShardNotReady { reason: format!("[{}] waits for the metadata of its group", self.index) });
             }
+
+            // The shard gets the metadata shortly after the cluster state does, and no state change announces that.
             match index {
                 Some(index) if self.services.indices.runs_with(&key, index) => return Ok(()),
                 Some(_) => clock::sleep(APPLIED_PAUSE).await,
@@ -370,7 +405,7 @@ impl ShardTask {
         self.replace_mapping(&entry.follower_uuid, shard, &leader, position).await
     }
 
-    /// Fetches the current metadata of the leader index, unless the leader was put back.
+    /// Fetches the current metadata of the leader index, unless the leader was rolled back.
     async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<Described> {
         let position = lineage::of_single(&self.services.cluster.state(), &self.index, entry);
         self.describe_leader_at(entry, position).await
@@ -384,7 +419,11 @@ impl ShardTask {
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
         }
-        Ok((leader, lineage::read(&response.position).filter(|_| state.group_of_follower(&self.index).is_none())))
+
+        // A group records the position for all its members.
+        let is_member = state.group_of_follower(&self.index).is_some();
+        let position = if is_member { None } else { lineage::read(&response.position) };
+        Ok((leader, position))
     }
 
     async fn replace_mapping(
@@ -398,10 +437,13 @@ impl ShardTask {
         if state.index_by_uuid(uuid).is_some_and(|index| index.mapping.version >= leader.mapping.version) {
             return Ok(());
         }
+
         crate::mapping_trial::of_leader(leader).await?;
         let mapping = tandem_mapping::Mapping::clone(&leader.mapping);
         let command = ReplaceMapping { uuid: uuid.clone(), mapping, leader_position: leader_position.map(Box::new) };
         let state = self.services.cluster.submit(&Context::background(ACTION), Command::ReplaceMapping(command)).await?;
+
+        // The next batch needs the mapping, and does not wait for the reconcile loop to hand it over.
         let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: self.index.clone() })?;
         shard.set_mapping(Arc::clone(&index.mapping));
         Ok(())
@@ -431,7 +473,8 @@ async fn apply(
     while let Some(first) = operations.first() {
         let last = progress.wait_until_writable(first.seq_no).await;
         let later = operations.split_off(operations.partition_point(|operation| operation.seq_no <= last));
-        let (began, count) = (clock::now(), operations.len());
+        let began = clock::now();
+        let count = operations.len();
         let reached = shard.append_replicated(operations, began + APPLY_LIMIT).await?;
         progress.count_written(count, clock::now().saturating_duration_since(began));
         progress.note(leader_checkpoint, reached);

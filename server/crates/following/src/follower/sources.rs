@@ -17,13 +17,14 @@ use tandem_state::groups::{Replacement, Replacements};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// How often the replacements are planned again while there are any.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the loop that lets the sources go.
 pub(super) fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("replace-sources", async move {
-        let (mut states, is_source) = (owned.cluster.watch(), |entry: &ReplicationEntry| !entry.replaced_by.is_empty());
+        let mut states = owned.cluster.watch();
+        let is_source = |entry: &ReplicationEntry| !entry.replaced_by.is_empty();
         while states.wait_for(|state| state.replications.values().any(|entry| is_source(entry))).await.is_ok() {
             let state = owned.cluster.state();
             for (index, entry) in state.replications.iter() {
@@ -34,7 +35,7 @@ pub(super) fn start(services: &CcrServices) {
                     log::debug!(index, %error, "cannot tell whether what replaces an index is complete");
                 }
             }
-            clock::sleep(LOOK_INTERVAL).await;
+            clock::sleep(POLL_INTERVAL).await;
         }
     });
 }
@@ -86,6 +87,7 @@ pub(super) async fn before_gain(
             by_role.entry(roles::leader_role(entry.roles.as_ref())).or_default().push((&**holder, &**entry));
         }
     }
+
     for holders in by_role.values() {
         let Some(there) = list(services, holders[0].1).await? else { continue };
         for &(holder, entry) in holders {
@@ -144,14 +146,18 @@ fn replacements(state: &ClusterState, entry: &ReplicationEntry, there: &wire::Wa
         .index_by_uuid(&entry.follower_uuid)
         .filter(|index| index.all_shards_have_started() && state.group_of_follower(&index.name).is_none());
     let Some((uuid, present)) = index.map(|index| source(index)) else { return Replacements::new() };
+
+    // The source keeps the aliases that an earlier plan has recorded for it.
     let mut source = entry.replaced_by.values().find_map(|earlier| earlier.sources.get(&uuid)).cloned().unwrap_or_else(|| present.clone());
     source.aliases.extend(present.aliases);
     let own = there.indices.iter().find(|listed| listed.uuid == entry.leader_uuid.as_str());
     if let Some(own) = own {
         source.removed = source.aliases.keys().filter(|alias| !own.aliases.contains(alias)).cloned().collect();
     }
+
     let replacement_by = |listed: &wire::WatchedIndex| {
-        let (leader, resized_from) = (IndexUuid(listed.uuid.clone()), IndexUuid(listed.resized_from.clone()));
+        let leader = IndexUuid(listed.uuid.clone());
+        let resized_from = IndexUuid(listed.resized_from.clone());
         let is_lost = |alias: &&String| match own {
             Some(_) => source.removed.contains(*alias),
             None => source.aliases.contains_key(*alias) || **alias == source.index,
@@ -162,10 +168,12 @@ fn replacements(state: &ClusterState, entry: &ReplicationEntry, there: &wire::Wa
         if leader == entry.leader_uuid || (earlier.is_none() && (!listed.is_open || (gained.is_empty() && !is_resized))) {
             return None;
         }
+
         // If the copy was stopped, the source stays until a person decides.
         let index = follower_of(state, entry, listed).or_else(|| earlier.map(|_| String::new()))?;
         let mut replacement = earlier.cloned().unwrap_or_default();
         replacement.is_filled |= is_resized;
+
         // The write index of an alias does not replace an earlier index of it that retention deletes.
         let is_retention = |alias: &&String| {
             let was_earlier = source.aliases.get(*alias).is_some_and(|alias| alias.is_write_index == Some(false));
@@ -178,9 +186,12 @@ fn replacements(state: &ClusterState, entry: &ReplicationEntry, there: &wire::Wa
             }
             replacement.own_aliases = copy.aliases.keys().cloned().collect();
         }
-        let (aliases, sources) = (listed.aliases.iter().cloned().collect(), [(uuid.clone(), source.clone())].into());
+
+        let aliases = listed.aliases.iter().cloned().collect();
+        let sources = [(uuid.clone(), source.clone())].into();
         Some((leader, Replacement { index, aliases, sources, ..replacement }))
     };
+
     there.indices.iter().filter_map(replacement_by).collect()
 }
 

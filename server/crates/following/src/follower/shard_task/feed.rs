@@ -77,7 +77,7 @@ pub(super) struct Feed<'a> {
     /// Whether the leader says that other streams carry the heartbeat for the present one.
     omits_heartbeats: AtomicBool,
     /// The leader's last report on whether its writes wait for this index; `None` before the first report.
-    pub(super) part: watch::Sender<Option<Option<NotedPart>>>,
+    pub(super) sync_state: watch::Sender<Option<Option<NotedPart>>>,
     /// The incarnation of the leader's cluster. Each response sets it.
     pub(super) incarnation: watch::Sender<u64>,
 }
@@ -103,20 +103,19 @@ impl<'a> Feed<'a> {
         let history = shard.history();
         let at = history.max_seq_no;
         let cursors = Mutex::new(Cursors { received: at, op_term: history.lineage.op_term_at(at), taken: at, confirmed: SeqNo::NONE });
-        let (queue, part, incarnation) = Default::default();
         Self {
             task,
             entry,
             shard,
             progress,
             cursors,
-            queue,
+            queue: watch::Sender::default(),
             news: Notify::new(),
             paced_bytes: AtomicU32::new(0),
             backlog: Notify::new(),
             omits_heartbeats: AtomicBool::new(false),
-            part,
-            incarnation,
+            sync_state: watch::Sender::default(),
+            incarnation: watch::Sender::default(),
         }
     }
 
@@ -131,10 +130,14 @@ impl<'a> Feed<'a> {
                 Err(error) => break error,
             }
         };
+
         self.progress.count_failed_read(&error);
+
+        // The link may be too slow for batches of this size.
         if error.is_unreachable_or_timeout() {
             self.task.batch_bytes.store((self.bytes_max() / 2).max(BATCH_BYTES_MIN), Ordering::Relaxed);
         }
+
         self.queue.send_modify(|queue| queue.failure = Some(error));
         std::future::pending().await
     }
@@ -148,12 +151,14 @@ impl<'a> Feed<'a> {
         let Queue { batch, failure } = self.queue.send_replace(Queue::default());
         let Some(batch) = batch else { return Err(failure.unwrap_or_else(|| Error::internal("the feed has ended without an error"))) };
         self.queue.send_modify(|queue| queue.failure = failure);
+
         if let Some(last) = batch.operations.last() {
             self.cursors.lock().taken = last.seq_no;
         }
+
         // A small batch leaves the flow control window open, so the leader need not be notified until the batch is confirmed.
-        let (bytes_max, operations_max) =
-            (u64::from(self.window_bytes()), self.operations_max(&self.task.services.cluster.state()) as usize);
+        let bytes_max = u64::from(self.window_bytes());
+        let operations_max = self.operations_max(&self.task.services.cluster.state()) as usize;
         if batch.bytes > bytes_max / 16 || batch.operations.len() > operations_max / 4 {
             self.news.notify_one();
         }
@@ -180,9 +185,12 @@ impl<'a> Feed<'a> {
         let mut is_first = true;
         loop {
             let calls = remote.calls().await?.for_stream()?;
-            let (first, mut is_answered) = (self.first_request(), false);
+            let first = self.first_request();
+            let mut is_answered = false;
             let (requests, sent) = requests(first);
             self.omits_heartbeats.store(false, Ordering::Relaxed);
+
+            // Only reading, or a silent node, ends the stream.
             let outcome = tokio::select! {
                 biased;
                 () = self.confirm(&requests) => Ok(()),
@@ -190,10 +198,13 @@ impl<'a> Feed<'a> {
                 outcome = self.read(&remote, &calls, sent, &mut is_answered) => outcome,
                 error = remote.until_silent(&calls) => Err(error),
             };
+
             match remote.noted(&calls, outcome).await {
                 Err(Error::ConnectTransport { .. }) if is_first || is_answered => is_first = false,
                 outcome => return outcome,
             }
+
+            // The next stream may go to another node, over another link.
             self.paced_bytes.store(0, Ordering::Relaxed);
             self.wait_for_queue(|queue| queue.batch.is_none()).await;
         }
@@ -209,6 +220,7 @@ impl<'a> Feed<'a> {
         let feature_level = || self.task.services.cluster.state().feature_level;
         let told_level = feature_level();
         let mut responses = calls.follow_operations(requests, CALL_LIMIT).await?;
+
         loop {
             let asked = clock::now();
             let silent = || Error::Timeout { reason: format!("[{}] did not answer in time", calls.address()) };
@@ -217,16 +229,20 @@ impl<'a> Feed<'a> {
             let mut response = response?;
             *is_answered = true;
             packed_vectors::unpack(operation_sources(&mut response)).await?;
+
             // The settings of the connection have changed, or the feature level that the leader was told at the start.
             if !Arc::ptr_eq(remote, &self.remote()?) || feature_level() != told_level {
                 return Ok(());
             }
-            let part = Some(response.synchronous.map(part_from_wire));
+
+            let sync_state = Some(response.synchronous.map(part_from_wire));
             self.omits_heartbeats.store(response.omit_heartbeats, Ordering::Relaxed);
+            let has_changed = self.sync_state.send_if_modified(|known| std::mem::replace(known, sync_state) != sync_state);
             // With an empty response the leader may be asking for a message, which must not wait for the batch that is being applied.
-            if self.part.send_if_modified(|known| std::mem::replace(known, part) != part) || response.operations.is_empty() {
+            if has_changed || response.operations.is_empty() {
                 self.news.notify_one();
             }
+
             self.accept(response, asked)?;
             // This never waits if the leader respects the flow control window.
             self.wait_for_queue(|queue| {
@@ -253,7 +269,7 @@ impl<'a> Feed<'a> {
 
     /// Whether writes on the leader wait for this shard.
     fn is_awaited(&self) -> bool {
-        self.part.borrow().flatten().is_some_and(NotedPart::is_awaited)
+        self.sync_state.borrow().flatten().is_some_and(NotedPart::is_awaited)
     }
 
     /// Returns how many bytes the leader may have in flight.
@@ -268,7 +284,8 @@ impl<'a> Feed<'a> {
     /// Sends a message after each change, and heartbeats if the leader's writes wait for this index.
     async fn confirm(&self, requests: &watch::Sender<wire::FollowRequest>) {
         loop {
-            let (is_synchronous, cursors) = (matches!(*self.part.borrow(), Some(Some(_))), *self.cursors.lock());
+            let is_synchronous = matches!(*self.sync_state.borrow(), Some(Some(_)));
+            let cursors = *self.cursors.lock();
             // Nothing wakes this loop when a withheld confirmation becomes possible.
             let is_quiet = self.omits_heartbeats.load(Ordering::Relaxed) && cursors.confirmed >= cursors.received;
             let pause = match is_synchronous {
@@ -276,33 +293,40 @@ impl<'a> Feed<'a> {
                 true => HEARTBEAT,
                 false => IDLE_MAX,
             };
+
             clock::timeout(pause, self.news.notified()).await;
             requests.send_replace(self.next_request());
         }
     }
 
     fn first_request(&self) -> wire::FollowRequest {
-        let (index, index_uuid) = (self.task.index.clone(), self.entry.follower_uuid.to_string());
+        let index = self.task.index.clone();
+        let index_uuid = self.entry.follower_uuid.to_string();
         let follower = wire::FollowerRef { index, index_uuid, ..wire::FollowerRef::default() };
+
         let mut begin = self.position();
         // Request an immediate response, so that a stale record of the synchronous state is corrected at once.
-        if self.part.borrow().is_none() && self.task.services.cluster.state().last_sync_report(&self.task.index).is_some() {
+        if self.sync_state.borrow().is_none() && self.task.services.cluster.state().last_sync_report(&self.task.index).is_some() {
             begin.wait_millis = 0;
         }
+
         let incarnation = self.task.services.cluster.state().incarnations.current().id;
         wire::FollowRequest { begin: Some(begin), follower: Some(follower), accepts_silence: true, incarnation, ..self.next_request() }
     }
 
     fn next_request(&self) -> wire::FollowRequest {
-        let (state, on_disk) = (self.task.services.cluster.state(), self.shard.confirmed_checkpoint());
+        let state = self.task.services.cluster.state();
+        let on_disk = self.shard.confirmed_checkpoint();
         let wanted = state.index_by_uuid(&self.entry.follower_uuid).map_or(1, |index| MIN_IN_SYNC_COPIES.get(&index.settings));
         // An index that has been promoted confirms nothing, which keeps its old leader from acknowledging.
         let may_confirm = self.task.entry().is_some() && (wanted <= 1 || 1 + self.shard.copies_in_sync().len() >= wanted);
+
         let mut cursors = self.cursors.lock();
         if may_confirm {
             cursors.confirmed = on_disk.min(cursors.received);
         }
         planted!(ConfirmedOnReceipt, cursors.confirmed = cursors.received);
+
         wire::FollowRequest {
             confirmed: cursors.confirmed.0,
             taken: cursors.taken.0,
@@ -314,9 +338,11 @@ impl<'a> Feed<'a> {
 
     /// Returns the request for the operations after the last one received.
     fn position(&self) -> wire::ReadOperationsRequest {
-        let (state, cursors) = (self.task.services.cluster.state(), *self.cursors.lock());
+        let state = self.task.services.cluster.state();
+        let cursors = *self.cursors.lock();
         let (mapping_version, known) = state.received_versions(state.replications.get(&self.task.index).map_or(self.entry, |now| &**now));
-        let known = Some(known).filter(|_| self.task.keeps_metadata());
+        let known = if self.task.keeps_metadata() { Some(known) } else { None };
+
         wire::ReadOperationsRequest {
             shard: Some(shard_ref(self.entry, self.task.number)),
             from_seq_no: cursors.received.next().0,
@@ -337,14 +363,17 @@ impl<'a> Feed<'a> {
 
     /// Validates a response and queues it. `asked` is when the wait for it began.
     fn accept(&self, response: wire::ReadOperationsResponse, asked: Instant) -> Result<()> {
+        // The link has carried this batch in time, so the next may be larger.
         if !response.operations.is_empty() && clock::now().saturating_duration_since(asked) < BATCH_TIME {
             self.task.batch_bytes.store(self.bytes_max().saturating_mul(2).clamp(BATCH_BYTES_MIN, BATCH_BYTES), Ordering::Relaxed);
         }
+
         let leader_checkpoint = SeqNo(response.global_checkpoint);
         self.progress.note(leader_checkpoint, self.shard.confirmed_checkpoint());
         self.incarnation.send_replace(response.incarnation);
         self.progress.note_answer(response.bytes_behind);
         self.progress.count_read(response.operations.len());
+
         let mut batch = Batch {
             bytes: bytes_of(&response.operations),
             responses: 1,
@@ -354,15 +383,20 @@ impl<'a> Feed<'a> {
             leader: LeaderVersions { settings: response.settings_version, aliases: response.aliases_version },
             is_lease_fresh: response.lease_is_fresh,
         };
+
+        // Nothing is queued after a gap.
         let mut cursors = self.cursors.lock();
         check_order(&batch.operations, cursors.received.next())?;
         if let Some(last) = batch.operations.last() {
-            (cursors.received, cursors.op_term) = (last.seq_no, Some(last.op_term));
+            cursors.received = last.seq_no;
+            cursors.op_term = Some(last.op_term);
             if last.seq_no < leader_checkpoint {
                 self.backlog.notify_one();
             }
         }
         drop(cursors);
+
+        // Responses that arrive while a batch is applied become one batch, with the versions of the latest.
         self.queue.send_modify(|queue| {
             if let Some(mut before) = queue.batch.take() {
                 before.operations.append(&mut batch.operations);

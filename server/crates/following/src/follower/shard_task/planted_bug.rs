@@ -14,7 +14,8 @@ use tandem_state::ReplicationEntry;
 /// Waits for the promotion of the shard, and then confirms whatever its old leader sends.
 #[tandem_common::boxed]
 pub(super) async fn go_on_confirming(services: CcrServices, entry: Arc<ReplicationEntry>, shard: Arc<IndexShard>) {
-    let (followed, mut changes) = (shard.history().history, services.indices.changes());
+    let followed = shard.history().history;
+    let mut changes = services.indices.changes();
     while !shard.is_closed() {
         if shard.history().history != followed {
             confirm_all(&services, &entry, &shard).await;
@@ -25,7 +26,8 @@ pub(super) async fn go_on_confirming(services: CcrServices, entry: Arc<Replicati
 
 #[tandem_common::boxed]
 async fn confirm_all(services: &CcrServices, entry: &ReplicationEntry, shard: &IndexShard) -> Option<()> {
-    let (fork, id) = (shard.history().lineage.forks.pop()?, shard.shard_id());
+    let fork = shard.history().lineage.forks.pop()?;
+    let id = shard.shard_id();
     let begin = wire::ReadOperationsRequest {
         shard: Some(shard_ref(entry, id.shard)),
         from_seq_no: fork.fork.next().0,
