@@ -19,7 +19,7 @@ use crate::read::timelines::{Period, Survey, own_timeline};
 use crate::scratch::detached;
 use deletion::IndexDeletion;
 use serde::{Deserialize, Serialize};
-use shard::{RestoreDocuments, ShardOrder};
+use shard::RestoreDocuments;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::ask;
