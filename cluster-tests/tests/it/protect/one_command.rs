@@ -88,7 +88,11 @@ fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover(
 
     operator.shell("echo '{\"n\": 1}' > rows.json").ends_with(0);
     assert!(!tandem("load orders rows.json 2>&1").ends_with(0).printed.contains("goes to the leader"));
-    tandem("replication group edit standby --forward-writes=false --forward-requests=false --yes").ends_with(0);
+    let mut definition = clusters.west.must(200, "GET", super::GROUP, None)["definition"].take();
+    for option in ["forward_writes", "forward_requests", "refuse_writes_if_replaced", "refuse_stale_reads"] {
+        definition[option] = false.into();
+    }
+    clusters.west.must(200, "PUT", super::GROUP, Some(&definition));
     tandem("load orders rows.json").ends_with(0).says(&["goes to the leader east"]);
 
     clusters.east.kill();
