@@ -2,6 +2,7 @@
 //!
 //! The packs have the older ones, and the translog of the primary has those that are not archived yet. A packed operation counts only if
 //! the primary's lineage has its op term, because a former leader may have archived operations that its successor never had.
+//! Both may have reached the same term, so a timeline's packs also count only up to where the primary's history forks from theirs.
 
 use super::reach::Extent;
 use super::trace::spans_back;
@@ -31,6 +32,8 @@ struct PackedSpan {
     timeline: usize,
     block: BlockLocation,
     span: SpanLocation,
+    /// Where the primary has left the history of that timeline.
+    fork: Option<SeqNo>,
 }
 
 impl PackedSpan {
@@ -88,6 +91,7 @@ impl OperationReader {
     #[tandem_common::boxed]
     async fn trace(&mut self, after: SeqNo) -> Result<()> {
         let shard = self.primary.shard_id().clone();
+        let forks = self.primary.history().lineage.forks;
         let mut missing = None;
         let mut spans = Vec::new();
         for (timeline, SourceTimeline { store, first_mark, .. }) in self.timelines.iter().enumerate().rev() {
@@ -101,10 +105,12 @@ impl OperationReader {
             if last <= after || last > end.seq_no {
                 break;
             }
+            let log = catalogue.logs.get(&index.uuid).and_then(|logs| logs.get(shard.shard as usize));
+            let fork = log.and_then(|log| forks.iter().find(|fork| fork.parent == log.history)).map(|fork| fork.fork);
             let marks = (extent.oldest.number.max(*first_mark), extent.newest);
             for (block, span) in spans_back(store, marks, (index.uuid.clone(), shard.shard), after, last).await? {
                 missing = Some(SeqNo(span.first.0 - 1));
-                spans.push(PackedSpan { timeline, block, span });
+                spans.push(PackedSpan { timeline, block, span, fork });
             }
         }
 
@@ -130,13 +136,13 @@ impl OperationReader {
         let history = self.primary.history();
         let mut operations = Vec::new();
         let mut next = from;
-        for span in join_all(reads).await {
+        for (packed, span) in rest.iter().zip(join_all(reads).await) {
             for operation in span? {
                 if operation.seq_no < next {
                     continue;
                 }
                 let is_own = next <= history.global_checkpoint && history.lineage.op_term_at(next) == Some(operation.op_term);
-                if operation.seq_no > next || !is_own {
+                if operation.seq_no > next || !is_own || packed.fork.is_some_and(|fork| next > fork) {
                     return Ok(operations);
                 }
                 next = next.next();
