@@ -63,7 +63,12 @@ fn only_the_deleted_documents_come_back_and_no_later_change_is_undone() {
     at(&node, command).ends_with(1).says(&["add --deleted-documents"]);
     at(&node, "archive deletions r").says(&["--deleted-documents"]);
     let command = format!("{command} --deleted-documents");
-    at(&node, &command).ends_with(4).says(&["Put 366 documents back", "25 so far", "cannot tell them apart"]);
+    at(&node, &command).ends_with(4).says(&[
+        "Put up to 366 documents back",
+        "25 so far",
+        "--indices books --at 20",
+        "cannot tell them apart",
+    ]);
     assert_eq!(count(&node, "books"), 20);
     at(&node, &format!("{command} --yes")).ends_with(0).says(&["Restored 366 documents, and skipped 25"]);
 
@@ -112,6 +117,40 @@ fn a_time_chooses_the_request_and_a_new_index_or_a_running_request_is_refused() 
     node.must(200, "POST", slowly, Some(&json!({"query": {"match_all": {}}})));
     eventually(super::LIMIT, "it has begun", || count(&node, "logs") < 150);
     assert!(refusal("logs").contains("still runs"));
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_time_finds_its_request_behind_a_hundred_later_ones() {
+    let store = Store::folder();
+    let node = node_with_repository(&store, "buried");
+    start_archive(&node);
+    create_index(&node, "books", 1, 0);
+    write(&node, "books", 0..110, 16);
+    let before = archived(&node);
+    delete_by_query(&node, "books", &json!({"ids": {"values": ["0", "1", "2"]}}));
+    for id in 3..105 {
+        node.must(200, "POST", "/books/_delete_by_query", Some(&json!({"query": {"ids": {"values": [id.to_string()]}}})));
+    }
+    archived(&node);
+
+    let planned = node.must(200, "POST", &format!("{RESTORE}?dry_run"), Some(&json!({"indices": "books", "at": before})));
+    assert_eq!(planned["restored"], 3, "{planned}");
+    assert!(planned["warnings"].to_string().contains("later deletes by query"), "{planned}");
+    assert_eq!(restore(&node, &json!({"indices": "books", "at": planned["at_millis"], "task": planned["task"]})), [3, 0]);
+    node.must(200, "GET", "/books/_doc/0", None);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_time_before_the_archive_is_refused() {
+    let store = Store::folder();
+    let node = node_with_repository(&store, "early");
+    index_with_base(&node, "books", 1, 16);
+    delete_all(&node, "books");
+    let refusal = node.must(400, "POST", RESTORE, Some(&json!({"indices": "books", "at": 1_777_903_499})));
+    assert!(refusal.to_string().contains("cannot be reached: the archive begins at"), "{refusal}");
+    assert_eq!(count(&node, "books"), 0);
 }
 
 #[test]

@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use tandem_common::env::fs;
+use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_THRESHOLD};
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, IndexUuid, Result, blocking};
 use tandem_following::CcrServices;
 use tandem_shard::{IndexBuffer, OpenShard};
-use tandem_state::IndexMetadata;
+use tandem_state::allocation::watermarks::Watermarks;
+use tandem_state::{DiskLevel, IndexMetadata};
 use tokio::sync::oneshot;
 
 /// The rebuilt shard has an indexing buffer of its own, so that it holds back no write.
@@ -38,6 +40,22 @@ impl ScratchFolder {
         }
         let [needed, available] = [needed, available].map(format_bytes);
         Err(Error::IllegalState { reason: format!("{purpose} needs [{needed}] of free disk space, and its node has [{available}]") })
+    }
+
+    /// As [`Self::require_space`], and the disk must stay below the flood stage, at which the live indices would refuse writes.
+    pub(crate) async fn require_space_below_flood_stage(&self, services: &CcrServices, needed: u64, purpose: &str) -> Result<()> {
+        self.require_space(needed, purpose).await?;
+        let folder = self.0.with_file_name("");
+        let space = blocking::run(move || Ok(fs::disk_space(&folder)?)).await?;
+        let settings = services.cluster_settings();
+        let disk = services.cluster.state().disk_usage_with(&services.cluster.local_node().id, space.total, space.available);
+        if DISK_THRESHOLD.get(&settings) && Watermarks::new(&settings).has_reached(DiskLevel::Flood, &disk.after_adding(needed)) {
+            let needed = format_bytes(needed);
+            return Err(Error::IllegalState {
+                reason: format!("{purpose} needs [{needed}], which would take its node past [{DISK_FLOOD}]"),
+            });
+        }
+        Ok(())
     }
 
     /// Returns the parameters of a shard in this folder. `index` is as the archive has it.

@@ -195,6 +195,11 @@ pub struct RestoredDocumentsJson {
     pub user: Option<String>,
     pub target: String,
     pub started_millis: i64,
+    /// The `at` that selects it; absent if another began in the same millisecond.
+    pub at_millis: Option<i64>,
+    /// All deletes between these times are undone.
+    pub from_millis: i64,
+    pub to_millis: i64,
     /// The sums of the indices.
     pub restored: u64,
     pub skipped: u64,

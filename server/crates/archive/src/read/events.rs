@@ -4,7 +4,7 @@ use super::READS_MAX;
 use super::reach::Extent;
 use super::timelines::Period;
 use crate::format::{Event, EventKind, Gap, MarkId, TimelineStore};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Error, Result, join_in_batches};
 
 /// How many deletes by query, and how many updates, are kept for each index. An application may send several a second.
@@ -58,8 +58,17 @@ pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_mi
 }
 
 /// Lists the events of one timeline between two times that can still be undone.
-#[tandem_common::boxed]
 pub async fn between(store: &TimelineStore, extent: Extent, from_millis: i64, to_millis: i64) -> Result<Events> {
+    list(store, extent, from_millis, to_millis, None).await
+}
+
+/// Lists all events of a period. Besides the latest by-query requests, it keeps the first deletes that began after `sought_millis`.
+pub(crate) async fn of_period(period: &Period, sought_millis: Option<i64>) -> Result<Events> {
+    list(&period.store, period.extent, i64::MIN, period.until_millis, sought_millis).await
+}
+
+#[tandem_common::boxed]
+async fn list(store: &TimelineStore, extent: Extent, from_millis: i64, to_millis: i64, sought_millis: Option<i64>) -> Result<Events> {
     let mut full = store.full_marks().await?;
     full.retain(|id| *id > extent.oldest && id.at_millis >= from_millis);
     // A full mark tells of the marks before it, and the first mark after the time may be a full one itself.
@@ -87,7 +96,7 @@ pub async fn between(store: &TimelineStore, extent: Extent, from_millis: i64, to
         while (is_last || stretches.len() > 1)
             && let Some((_, events)) = stretches.pop_first()
         {
-            found.append(&events, from_millis, to_millis);
+            found.append(&events, from_millis, to_millis, sought_millis);
         }
         if is_last {
             found.events.retain(|event| event.before >= extent.oldest && event.at_millis >= from_millis);
@@ -97,19 +106,20 @@ pub async fn between(store: &TimelineStore, extent: Extent, from_millis: i64, to
 }
 
 impl Events {
-    /// Adds later events, and drops the oldest by-query requests beyond [`REQUESTS_MAX`].
-    fn append(&mut self, events: &[Event], from_millis: i64, to_millis: i64) {
+    /// Adds later events, and drops the oldest by-query requests beyond [`REQUESTS_MAX`], except the first after `sought_millis`.
+    fn append(&mut self, events: &[Event], from_millis: i64, to_millis: i64, sought_millis: Option<i64>) {
         if events.is_empty() {
             return;
         }
         events.iter().for_each(|event| event.add_to(&mut self.events));
         let joined = join_reports(std::mem::take(&mut self.events));
+        let sought = sought_millis.map(|millis| first_deletes_after(&joined, millis)).unwrap_or_default();
         let mut counts = BTreeMap::<_, usize>::new();
         for event in joined.into_iter().rev().filter(|event| event.before.at_millis <= to_millis) {
             if let EventKind::DocumentsDeleted { uuid, by_query: Some(by_query), .. } = &event.kind {
                 let count = counts.entry((uuid.clone(), by_query.deletes, by_query.has_end)).or_default();
                 *count += 1;
-                if *count > REQUESTS_MAX {
+                if *count > REQUESTS_MAX && !sought.contains(&by_query.task.id) {
                     self.omitted += u64::from(event.at_millis >= from_millis);
                     continue;
                 }
@@ -118,6 +128,21 @@ impl Events {
         }
         self.events.reverse();
     }
+}
+
+/// Returns the task ids of the first deletes by query of each index after a time. One would not do, as it may turn out to delete nothing.
+fn first_deletes_after(events: &[Event], millis: i64) -> BTreeSet<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    let mut tasks = BTreeSet::new();
+    for event in events {
+        let EventKind::DocumentsDeleted { uuid, by_query: Some(by_query), .. } = &event.kind else { continue };
+        let count = counts.entry(uuid).or_default();
+        if by_query.deletes && by_query.started_millis(event.before) > millis && *count < REQUESTS_MAX {
+            *count += 1;
+            tasks.insert(by_query.task.id.clone());
+        }
+    }
+    tasks
 }
 
 /// Makes one event of the reports of each by-query task and index, and drops those that have changed no document.
@@ -174,7 +199,7 @@ mod tests {
             let kind =
                 EventKind::DocumentsDeleted { name: "a".into(), uuid: IndexUuid("a".into()), count: 1, aliases: Vec::new(), by_query };
             let before = MarkId { number: 0, at_millis: second, tag: 0, is_full: false };
-            found.append(&[Event { before, at_millis: second + 1, kind }], 0, i64::MAX);
+            found.append(&[Event { before, at_millis: second + 1, kind }], 0, i64::MAX, None);
         }
         assert_eq!((found.events.len(), found.omitted), (101, 49));
         assert_eq!((found.events[0].before.at_millis, found.events[0].at_millis), (0, 151));

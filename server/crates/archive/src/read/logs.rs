@@ -46,6 +46,11 @@ pub fn whole_shards(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, in
 }
 
 impl Logs {
+    /// Returns the stored size of its blocks.
+    pub(crate) fn stored_bytes(&self) -> u64 {
+        self.blocks.iter().map(|block| block.length).sum()
+    }
+
     /// Traces `shards` from the mark `id`, which has this catalogue, back to their bases. `key` is given if the timeline is encrypted.
     ///
     /// # Errors

@@ -126,7 +126,8 @@ pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJso
     RestoreJson { id: progress.as_ref().map(|progress| progress.id.clone()), plan, progress }
 }
 
-pub(super) fn documents_json(DocumentsReport { task, indices, warnings }: DocumentsReport, dry_run: bool) -> RestoredDocumentsJson {
+pub(super) fn documents_json(report: DocumentsReport, dry_run: bool) -> RestoredDocumentsJson {
+    let DocumentsReport { task, at_millis, from_millis, to_millis, indices, warnings } = report;
     let index = |IndexReport { name, counts, error }| RestoredDocumentsOfIndexJson {
         name,
         restored: counts.restored,
@@ -141,6 +142,9 @@ pub(super) fn documents_json(DocumentsReport { task, indices, warnings }: Docume
         user: task.user,
         target: task.target,
         started_millis: task.started_millis,
+        at_millis,
+        from_millis,
+        to_millis,
         restored: indices.iter().map(|index| index.counts.restored).sum(),
         skipped: indices.iter().map(|index| index.counts.skipped).sum(),
         indices: indices.into_iter().map(index).collect(),

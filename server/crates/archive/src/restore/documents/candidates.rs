@@ -66,6 +66,11 @@ impl Candidates {
         self.position(id).is_some_and(|position| self.0[position].written != TOUCHED)
     }
 
+    /// Whether a document may have to come from the shard at the restore point.
+    pub(super) fn needs_restore_point(&self) -> bool {
+        self.0.iter().any(|candidate| candidate.written == SeqNo::NONE)
+    }
+
     pub(super) fn count(&self) -> u64 {
         self.0.len() as u64
     }

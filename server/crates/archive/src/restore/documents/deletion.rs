@@ -6,7 +6,7 @@ use crate::read::{events, refusal};
 use crate::restore::deletions::between_timelines;
 use crate::restore::names::{IndexExpression, matched_name};
 use crate::restore::{At, RestoreRequest};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use tandem_common::units::iso_time;
 use tandem_common::{IndexUuid, Result};
 use tandem_state::ClusterState;
@@ -17,7 +17,7 @@ const STEPS_FORWARD_MAX: usize = 600;
 /// How long the last batch of a request may have taken, if its end was never reported.
 const LAST_BATCH_MILLIS: i64 = 10_000;
 
-/// What a delete by query has done to one index.
+/// What a delete or update by query has done to one index.
 #[derive(Clone)]
 pub(super) struct IndexDeletion {
     pub(super) name: String,
@@ -38,9 +38,9 @@ impl IndexDeletion {
         self.by_query.started_millis(self.before)
     }
 
-    /// Returns the catalogue of the first restore point that has all its deletes. `periods` are oldest first.
+    /// Returns the time and the catalogue of the first restore point that has all its deletes. `periods` are oldest first.
     #[tandem_common::boxed]
-    pub(super) async fn catalogue_after(&self, periods: &[Period]) -> Result<Catalogue> {
+    pub(super) async fn catalogue_after(&self, periods: &[Period]) -> Result<(i64, Catalogue)> {
         // A request that has died with its node has reported shortly before its last write.
         let unreported_millis = if self.by_query.has_end { 0 } else { REPORT_INTERVAL.as_millis() as i64 + LAST_BATCH_MILLIS };
         let end_millis = self.reported_millis.saturating_add(unreported_millis);
@@ -53,7 +53,7 @@ impl IndexDeletion {
             let index = catalogue.indices.values().find(|index| index.name == self.name);
             let position = index.and_then(|index| catalogue.positions.get(&index.uuid));
             if mark.is_consistent && position.is_none_or(|position| position.lacks.is_none()) {
-                return Ok(catalogue);
+                return Ok((mark.id.at_millis, catalogue));
             }
             let Some(next) = store.numbered(mark.id.number + 1).await? else { break };
             mark = store.mark(next).await?;
@@ -63,7 +63,8 @@ impl IndexDeletion {
     }
 }
 
-/// Returns the deletes by query on the indices that a request names, in the order in which they began. `periods` are oldest first.
+/// Returns deletes and updates by query on the indices that a request names, in the order in which they began: the latest ones, and the
+/// first deletes after its time. `periods` are oldest first.
 #[tandem_common::boxed]
 pub(super) async fn list(
     state: &ClusterState,
@@ -71,10 +72,18 @@ pub(super) async fn list(
     request: &RestoreRequest,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<IndexDeletion>> {
+    let sought_millis = if let At::Time(millis) = request.at { Some(millis) } else { None };
+    if let Some((millis, first)) = sought_millis.zip(periods.first())
+        && millis < first.extent.oldest.at_millis
+    {
+        let [time, oldest] = [millis, first.extent.oldest.at_millis].map(iso_time);
+        return Err(refusal(format!("[{time}] cannot be reached: the archive begins at [{oldest}]")));
+    }
+
     let expression = IndexExpression::new(&request.indices);
     let mut found = BTreeMap::<(String, String), IndexDeletion>::new();
     for (position, period) in periods.iter().enumerate() {
-        let mut listed = events::between(&period.store, period.extent, i64::MIN, period.until_millis).await?;
+        let mut listed = events::of_period(period, sought_millis).await?;
         warnings.extend(listed.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
         if position > 0 && period.is_own(state) {
             listed.events.extend(between_timelines(state, &periods[position - 1], period));
@@ -83,14 +92,16 @@ pub(super) async fn list(
         for Event { before, at_millis, kind } in listed.events {
             let EventKind::DocumentsDeleted { name, uuid, count, aliases, by_query: Some(by_query) } = kind else { continue };
             let is_named = expression.included.iter().any(|part| matched_name(part, &name, &aliases).is_some());
-            if !by_query.deletes || !is_named || expression.excludes(&name, &aliases) {
+            if !is_named || expression.excludes(&name, &aliases) {
                 continue;
             }
             let has_end = by_query.has_end;
+            let deletes = by_query.deletes;
             let first = IndexDeletion { name, period: position, uuid, before, by_query: *by_query, documents: 0, reported_millis: 0 };
             // A request that was sent to a standby goes on after the failover, and ends in the next timeline.
             let deletion = found.entry((first.by_query.task.id.clone(), first.name.clone())).or_insert(first);
             deletion.by_query.has_end = has_end;
+            deletion.by_query.deletes |= deletes;
             deletion.documents = count;
             deletion.reported_millis = at_millis;
         }
@@ -101,16 +112,12 @@ pub(super) async fn list(
 }
 
 /// Returns the parts of one request: that with the id `task`, the first after the request's time, or else the latest.
-pub(super) fn choose(
-    deletions: &[IndexDeletion],
-    request: &RestoreRequest,
-    task: Option<&str>,
-    warnings: &mut Vec<String>,
-) -> Result<Vec<IndexDeletion>> {
+pub(super) fn choose(listed: &[IndexDeletion], request: &RestoreRequest, task: Option<&str>) -> Result<Vec<IndexDeletion>> {
+    let mut deletions = listed.iter().filter(|one| one.by_query.deletes);
     let chosen = match (task, request.at) {
-        (Some(task), _) => deletions.iter().find(|one| one.by_query.task.id == task),
-        (None, At::Time(millis)) => deletions.iter().find(|one| one.started_millis() > millis),
-        (None, _) => deletions.last(),
+        (Some(task), _) => deletions.find(|one| one.by_query.task.id == task),
+        (None, At::Time(millis)) => first_after(listed, millis),
+        (None, _) => deletions.next_back(),
     };
     let Some(chosen) = chosen else {
         let after = if let At::Time(millis) = request.at { format!(" after [{}]", iso_time(millis)) } else { String::new() };
@@ -120,11 +127,41 @@ pub(super) fn choose(
         )));
     };
 
-    let (own, others): (Vec<_>, Vec<_>) = deletions.iter().cloned().partition(|one| one.by_query.task.id == chosen.by_query.task.id);
-    if let Some(latest) = others.last() {
-        let count = others.iter().map(|one| &one.by_query.task.id).collect::<BTreeSet<_>>().len();
-        let time = iso_time(latest.by_query.before_millis(latest.before));
-        warnings.push(format!("other deletes by query are not undone ({count}); for the latest of them, give [at] as [{time}]"));
+    Ok(listed.iter().filter(|one| one.by_query.deletes && one.by_query.task.id == chosen.by_query.task.id).cloned().collect())
+}
+
+fn first_after(listed: &[IndexDeletion], millis: i64) -> Option<&IndexDeletion> {
+    listed.iter().find(|one| one.by_query.deletes && one.started_millis() > millis)
+}
+
+/// Returns the time that selects the request whose first part this is. There is none if another began in the same millisecond.
+pub(super) fn selecting_millis(listed: &[IndexDeletion], first: &IndexDeletion) -> Option<i64> {
+    let millis = first.started_millis().saturating_sub(1);
+    first_after(listed, millis).filter(|found| found.by_query.task.id == first.by_query.task.id).map(|_| millis)
+}
+
+/// Returns a warning for each kind of other request on the index of `undone`, whose deletes are undone up to `end_millis`.
+pub(super) fn other_requests(listed: &[IndexDeletion], undone: &IndexDeletion, end_millis: i64) -> Vec<String> {
+    let name = &undone.name;
+    let start_millis = undone.before.at_millis;
+    let others = || listed.iter().filter(|one| one.name == *name && one.by_query.task.id != undone.by_query.task.id);
+    let deletes = || others().filter(|one| one.by_query.deletes);
+    let has_ended_before = |one: &IndexDeletion| one.reported_millis <= start_millis;
+    let has_begun_after = |one: &IndexDeletion| one.by_query.before_millis(one.before) >= end_millis;
+
+    let mut warnings = Vec::new();
+    if let Some(earlier) = deletes().rfind(|one| has_ended_before(one)) {
+        let time = iso_time(earlier.started_millis().saturating_sub(1));
+        warnings.push(format!("earlier deletes by query on [{name}] are not undone; for the latest of them, give [at] as [{time}]"));
     }
-    Ok(own)
+    if deletes().any(|one| !has_ended_before(one) && !has_begun_after(one)) {
+        warnings.push(format!("other deletes by query on [{name}] ran at the same time, and what they deleted then comes back too"));
+    }
+    if deletes().any(has_begun_after) {
+        warnings.push(format!("later deletes by query on [{name}] are not undone, and did not see these documents: run them again"));
+    }
+    if others().any(|one| !one.by_query.deletes && !has_ended_before(one)) {
+        warnings.push(format!("updates by query on [{name}] have run since, and did not see these documents: run them again for these"));
+    }
+    warnings
 }

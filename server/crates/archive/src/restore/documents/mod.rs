@@ -28,8 +28,8 @@ use tandem_common::units::iso_time;
 use tandem_common::{Action, Context, Error, HistoryId, IndexUuid, NodeId, Result, SeqNo, Subject, feature_level, join_all, log};
 use tandem_following::CcrServices;
 use tandem_security::access;
-use tandem_state::by_query::ByQueryTask;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
+use tandem_state::by_query::{ByQueryStage, ByQueryTask};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names, resolve};
 
 const ACTION: Action = Action("internal:archive/restore_documents");
 const WRITE: &str = "indices:data/write/index";
@@ -42,7 +42,7 @@ const SHARD_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
 pub struct DocumentsRequest {
     /// Its repository, indices and key count, and its time, after which the first delete by query is undone.
     pub selection: RestoreRequest,
-    /// The id of the delete by query that a plan has shown. It takes the place of the time.
+    /// The id of the delete by query that a plan has shown. Unless it is among the latest, the time must lead to it.
     pub task: Option<String>,
     /// Whether it only counts.
     pub is_dry_run: bool,
@@ -77,13 +77,19 @@ pub struct IndexReport {
 pub struct DocumentsReport {
     /// The delete by query.
     pub task: ByQueryTask,
+    /// The time that selects it, if any does.
+    pub at_millis: Option<i64>,
+    /// The restore points between which all deletes are undone.
+    pub from_millis: i64,
+    /// See `from_millis`.
+    pub to_millis: i64,
     /// Its indices.
     pub indices: Vec<IndexReport>,
     /// What the operator should know first.
     pub warnings: Vec<String>,
 }
 
-/// Restores the documents, or counts them. Once it has begun, it goes on without its caller.
+/// Restores the documents, or counts them. Once a restore has begun, it goes on without its caller.
 ///
 /// # Errors
 /// `archive_restore_exception` with the reason; `security_exception`; an index takes no writes. A shard that fails is an error only in a
@@ -101,10 +107,12 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
     let periods = open_periods(services, context, selection).await?;
     let state = services.cluster.state();
     let listed = deletion::list(&state, &periods, selection, &mut warnings).await?;
-    let deletions = deletion::choose(&listed, selection, request.task.as_deref(), &mut warnings)?;
+    let deletions = deletion::choose(&listed, selection, request.task.as_deref())?;
+    let at_millis = deletions.first().and_then(|first| deletion::selecting_millis(&listed, first));
 
     let mut undone = Vec::new();
     let mut orders = Vec::new();
+    let mut to_millis = i64::MIN;
     for deletion in &deletions {
         authorize(services, context, &deletion.name)?;
         let Some(index) = state.indices.get(&deletion.name) else {
@@ -113,7 +121,11 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
         };
         check(&state, index, deletion)?;
         let may_add_fields = access::allows_index(&services.access, context, &[PUT_MAPPING], &index.name);
-        for order in shard_orders(request, &periods, index, deletion).await? {
+        let (end_millis, after) = deletion.catalogue_after(&periods).await?;
+        to_millis = to_millis.max(end_millis);
+        warnings.extend(deletion::other_requests(&listed, deletion, end_millis));
+        warnings.extend(rewritten_elsewhere(&state, index));
+        for order in shard_orders(request, &periods, index, deletion, &after).await? {
             orders.push((undone.len(), ShardOrder { may_add_fields, ..order }));
         }
         undone.push(deletion);
@@ -121,7 +133,8 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
     let Some(first) = undone.first() else { return Err(refusal(warnings.join("; "))) };
 
     let reports = undone.iter().map(|one| IndexReport { name: one.name.clone(), counts: DocumentCounts::default(), error: None }).collect();
-    let indices = detached(services, "archive-documents", run_orders(services.clone(), orders, reports)).await?;
+    let work = run_orders(services.clone(), orders, reports);
+    let indices = if request.is_dry_run { work.await? } else { detached(services, "archive-documents", work).await? };
     if request.is_dry_run {
         indices.iter().find_map(|index| index.error.clone()).map_or(Ok(()), Err)?;
     } else {
@@ -129,7 +142,7 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
         log::info!(names = first.by_query.task.target, documents, "deleted documents were restored from the archive");
     }
     warnings.extend(undone.iter().zip(&indices).filter_map(|(deletion, report)| other_deletes(deletion, &report.counts)));
-    Ok(DocumentsReport { task: first.by_query.task.clone(), indices, warnings })
+    Ok(DocumentsReport { task: first.by_query.task.clone(), at_millis, from_millis: first.before.at_millis, to_millis, indices, warnings })
 }
 
 /// Waits until the archive has the present, and returns the timelines of this cluster's past, oldest first.
@@ -177,7 +190,26 @@ fn check(state: &ClusterState, index: &IndexMetadata, deletion: &IndexDeletion) 
             task.target
         )));
     }
+    let mut records = state.by_query.records.iter().filter(|record| record.report.task.id == task.id && record.index == index.uuid);
+    if !deletion.by_query.has_end && records.any(|record| matches!(record.report.stage, ByQueryStage::Ended(_))) {
+        return Err(refusal(format!(
+            "the archive lacks the end of the delete by query on [{name}]. Try again once it has caught up, or restore under another name"
+        )));
+    }
     Ok(())
+}
+
+/// Returns a warning if a deleted id may have been written again in another index or shard, where the restore does not look.
+fn rewritten_elsewhere(state: &ClusterState, index: &IndexMetadata) -> Option<String> {
+    let name = &index.name;
+    let stream = state.data_stream_of(name).map(|(stream, _)| stream);
+    let writes_elsewhere = |target: &&String| index_names::write_index(state, target).is_ok_and(|written| written.uuid != index.uuid);
+    let place = match stream.into_iter().chain(index.aliases.keys()).find(writes_elsewhere) {
+        Some(target) => format!("[{name}] is not the write index of [{target}]: an id that was written since to another index"),
+        None if index.mapping.routing_required() => format!("[{name}] requires routing: an id that was written since to another shard"),
+        None => return None,
+    };
+    Some(format!("{place} is not skipped, and then exists twice"))
 }
 
 /// Returns an order for each shard that has had operations during the request.
@@ -187,15 +219,15 @@ async fn shard_orders(
     periods: &[Period],
     index: &IndexMetadata,
     deletion: &IndexDeletion,
+    after: &Catalogue,
 ) -> Result<Vec<ShardOrder>> {
     let name = &index.name;
     let (_, before) = periods[deletion.period].store.open(deletion.before).await?;
     if before.positions.get(&deletion.uuid).is_none_or(|position| position.lacks.is_some()) {
         return Err(refusal(format!("the archive did not have all of [{name}] when the delete by query began")));
     }
-    let after = deletion.catalogue_after(periods).await?;
     let starts = shard_positions(&before, &deletion.uuid);
-    let ends = after.indices.values().find(|index| index.name == *name).map(|index| shard_positions(&after, &index.uuid));
+    let ends = after.indices.values().find(|index| index.name == *name).map(|index| shard_positions(after, &index.uuid));
     let ends = ends.filter(|ends| ends.len() == starts.len() && ends.len() == index.shards.len()).ok_or_else(|| replaced(name))?;
 
     let changed = (0u32..).zip(starts.into_iter().zip(ends)).filter(|(_, (start, end))| start != end);

@@ -17,11 +17,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::write::replay::{self, ConditionalWrite, ReplayRequest};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, SeqNo, Subject, blocking};
+use tandem_common::{Context, Error, ErrorClass, HistoryId, IndexUuid, Result, SeqNo, Subject, blocking};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_indices::recovery::progress::RecoveryProgress;
 use tandem_shard::{IndexShard, LoggedKind, LoggedOperation};
+use tandem_state::IndexMetadata;
 use tandem_state::archive::KeyText;
 use tokio::sync::Mutex;
 
@@ -35,6 +36,8 @@ const BATCH_TIMEOUT: Duration = Duration::from_secs(600);
 const REJECTED_PAUSE: Duration = Duration::from_millis(500);
 /// The free space must be this many times the size of the base, for the replayed operations and their merges.
 const SPACE_FACTOR: u64 = 2;
+/// The same for the packs above the base, which are compressed, and become both a translog and segments.
+const LOG_SPACE_FACTOR: u64 = 8;
 const SCRATCH: &str = "archive-documents";
 
 /// The deletes of one shard that are to be undone.
@@ -67,6 +70,9 @@ tandem_action::requests! {
 
     /// Restores or counts the deleted documents of a primary on this node. Nodes of 0.12 do not know it.
     RestoreDocuments(order: ShardOrder) -> DocumentCounts, "Archive/RestoreDocuments" => "Archive/RestoredDocuments" {
+        if order.is_dry_run {
+            return execute(services.clone(), order).await;
+        }
         detached(services, "archive-documents", execute(services.clone(), order)).await
     }
 }
@@ -75,9 +81,13 @@ tandem_action::requests! {
 async fn execute(services: CcrServices, order: ShardOrder) -> Result<DocumentCounts> {
     let _turn = Arc::clone(&services.memory::<Turn>().0).lock_owned().await;
     let scratch = ScratchFolder::new(&services, SCRATCH);
-    scratch.remove().await?;
-
     let mut restore = ShardRestore::open(&services, &order, &scratch).await?;
+    // A dry run may be dropped at any point, so it leaves the folder alone.
+    if order.is_dry_run {
+        return restore.run().await.map(|()| restore.counts);
+    }
+
+    scratch.remove().await?;
     let outcome = restore.run().await;
 
     let closed = match restore.rebuilt.take() {
@@ -134,6 +144,7 @@ impl<'a> ShardRestore<'a> {
     async fn run(&mut self) -> Result<()> {
         let end = self.last_surviving_operation()?;
         let mut done = self.order.start.1;
+        let mut needs_copy = false;
         while done < end {
             let (mut candidates, last) = self.next_candidates(done, end).await?;
             done = last;
@@ -147,10 +158,14 @@ impl<'a> ShardRestore<'a> {
             self.counts.skipped += candidates.count() - untouched;
             if self.order.is_dry_run {
                 self.counts.restored += untouched;
+                needs_copy |= candidates.needs_restore_point();
             } else if untouched > 0 {
                 self.restore(&mut candidates, last).await?;
                 self.primary.refresh().await?;
             }
+        }
+        if needs_copy {
+            self.plan_rebuild().await?;
         }
         Ok(())
     }
@@ -251,20 +266,30 @@ impl<'a> ShardRestore<'a> {
         Ok(found.map(|found| ConditionalWrite { id, routing: found.routing, source: Some(found.source), replaces: None }))
     }
 
+    /// Returns the index at the restore point and the way to its shard, if the disk has room for that.
     #[tandem_common::boxed]
-    async fn rebuild(&mut self) -> Result<Arc<IndexShard>> {
-        let ShardOrder { before, archived_index, start, .. } = self.order;
+    async fn plan_rebuild(&self) -> Result<(Arc<IndexMetadata>, Logs)> {
+        let ShardOrder { before, archived_index, .. } = self.order;
         let number = self.order.shard.1;
-        let shard = (archived_index.clone(), number);
         let (_, catalogue) = self.store.open(*before).await?;
         let index = catalogue.indices.get(archived_index).ok_or_else(|| Error::internal("a restore point has lost an index"))?;
+        let shards = BTreeSet::from([(archived_index.clone(), number)]);
+        let logs = Logs::read(&self.store, *before, &catalogue, &shards, self.key.clone()).await?;
 
         let log = catalogue.logs.get(archived_index).and_then(|logs| logs.get(number as usize));
         let base_bytes = log.and_then(|log| log.base.files()).map_or(0, |base| base.bytes);
-        self.scratch.require_space(base_bytes.saturating_mul(SPACE_FACTOR), "a temporary copy of the shard").await?;
+        let needed = base_bytes.saturating_mul(SPACE_FACTOR).saturating_add(logs.stored_bytes().saturating_mul(LOG_SPACE_FACTOR));
+        self.scratch.require_space_below_flood_stage(self.services, needed, "a temporary copy of the shard").await?;
+        Ok((Arc::clone(index), logs))
+    }
 
-        let logs = Logs::read(&self.store, *before, &catalogue, &BTreeSet::from([shard.clone()]), self.key.clone()).await?;
-        let open = self.scratch.shard(self.services, index, number).await?;
+    #[tandem_common::boxed]
+    async fn rebuild(&mut self) -> Result<Arc<IndexShard>> {
+        let ShardOrder { archived_index, start, .. } = self.order;
+        let number = self.order.shard.1;
+        let shard = (archived_index.clone(), number);
+        let (index, logs) = self.plan_rebuild().await?;
+        let open = self.scratch.shard(self.services, &index, number).await?;
         let rebuilt = logs.rebuild(&shard, None, open, &RecoveryProgress::default()).await?;
         self.rebuilt = Some(Arc::clone(&rebuilt));
         rebuilt.refresh_at(start.1, clock::now() + BATCH_TIMEOUT).await?;
@@ -292,7 +317,7 @@ impl<'a> ShardRestore<'a> {
                     Err(Error::VersionConflict { .. }) => self.counts.skipped += 1,
                     Err(error) if may_retry(&error) => writes.push(write),
                     // Its reason may quote the document, which the caller need not be allowed to read.
-                    Err(error) if error.status() == 400 => {
+                    Err(error) if error.class() == ErrorClass::Invalid => {
                         self.counts.failed += 1;
                         self.counts.failure_type.get_or_insert_with(|| error.type_name().to_owned());
                     }
