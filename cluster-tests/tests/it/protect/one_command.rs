@@ -2,6 +2,7 @@
 
 use super::operator::Operator;
 use super::{Clusters, LIMIT, write};
+use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
@@ -65,6 +66,51 @@ fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
 
 #[test]
 #[ignore = "ci"]
+fn a_named_standby_with_a_witness_restores_what_it_does_not_follow() {
+    let folder = tempfile::tempdir().unwrap();
+    let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
+    let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
+    let tandem = |words: &str| operator.shell(&format!("tandem {words}"));
+    tandem("snapshot repositories add vault vault --context east").ends_with(0);
+    tandem("snapshot create vault monday --context east").ends_with(0);
+    eventually(LIMIT, "the standby has the repository", || tandem("snapshot list vault --context west").printed.contains("monday"));
+
+    tandem("snapshot restore vault monday --prefix old- --yes --context west").ends_with(0);
+    clusters.west.must(200, "GET", "/old-orders/_doc/1", None);
+    tandem("snapshot restore vault monday --yes --context west").ends_with(1).says(&["monday --yes --context east"]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_command_goes_to_the_leader_only_as_the_same_user() {
+    let clusters = Clusters::start(TestNode::secure);
+    let Clusters { east, west, .. } = &clusters;
+    let operator = Operator::protecting(&clusters, "--without-standby continue");
+    let tandem = |words: &str| operator.shell(&format!("tandem {words}"));
+    let users = "/_plugins/_security/api/internalusers";
+    let password = "a-long-Pass-4-him!";
+    east.must(201, "PUT", &format!("{users}/joe"), Some(&json!({"password": password, "opendistro_security_roles": ["all_access"]})));
+    eventually(LIMIT, "the standby has the user", || west.must(200, "GET", users, None).get("joe").is_some());
+    let save = |name: &str, node: &TestNode| {
+        let reach = format!("--url {} --cacert {} --user joe", node.url(), node.ca_file().display());
+        operator.shell(&format!("export TANDEM_PASSWORD='{password}'; tandem context set {name} {reach}")).ends_with(0);
+    };
+    save("joe-west", west);
+    tandem("context use joe-west").ends_with(0);
+
+    let change = format!("req DELETE {users}/joe");
+    tandem(&change).ends_with(1).says(&["is of another user", &format!("{change} --context east")]);
+    east.must(200, "GET", &format!("{users}/joe"), None);
+    save("joe-east", east);
+    tandem("archive flush").says(&["with the context joe-east"]);
+
+    // Only the standby's refusal tells that a role is not its own.
+    tandem("context use west").ends_with(0);
+    tandem("req PUT /_plugins/_security/api/roles/clerk --body {}").ends_with(0).says(&["goes to the leader east"]);
+}
+
+#[test]
+#[ignore = "ci"]
 fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
@@ -84,7 +130,9 @@ fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover(
         assert_eq!(named.printed, "");
         tandem(words).ends_with(0).says(&["goes to the leader east"]);
     }
-    tandem("snapshot restore vault monday --prefix old- --yes").ends_with(0).says(&["goes to the leader east"]);
+    tandem("snapshot restore vault monday --prefix old- --yes").ends_with(0).says(&["runs at the standby west"]);
+    clusters.west.must(200, "GET", "/old-orders", None);
+    clusters.east.must(404, "GET", "/old-orders", None);
 
     operator.shell("echo '{\"n\": 1}' > rows.json").ends_with(0);
     assert!(!tandem("load orders rows.json 2>&1").ends_with(0).printed.contains("goes to the leader"));
@@ -100,6 +148,7 @@ fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover(
     eventually(LIMIT, "the command finds no leader", says_none_leads);
     tandem("dr failover --yes").ends_with(0);
     tandem("context use east").ends_with(0);
+    assert!(!tandem("load drill-orders rows.json 2>&1").ends_with(1).printed.contains("goes to the leader"));
     tandem("snapshot create vault tuesday").ends_with(0).says(&["east does not answer, so this goes to the leader west"]);
 }
 

@@ -25,11 +25,18 @@ pub(crate) struct Api {
     limit: Duration,
     /// The connection options, each preceded by a space, for the commands that are suggested to the user.
     options: String,
+    /// The end of the message if TLS or the sign-in fails.
+    sign_in_advice: String,
 }
 
 impl Api {
     pub(crate) fn new(url: String, access: Access) -> Self {
-        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new() }
+        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new(), sign_in_advice: String::new() }
+    }
+
+    /// Returns this client with an end for the message if TLS or the sign-in fails.
+    pub(crate) fn with_sign_in_advice(self, sign_in_advice: String) -> Self {
+        Self { sign_in_advice, ..self }
     }
 
     /// Returns this client with the given connection options and their values, for suggested commands.
@@ -76,10 +83,11 @@ impl Api {
         let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|failure| match failure {
             Failure::NoConnection(error) => error,
             Failure::Other(Error::Timeout { reason }) => Error::Timeout { reason: format!("{}: {reason}", self.url) },
-            Failure::Other(other) => Error::unreachable(format!("{}: {other}", self.url)),
+            Failure::Other(other) => Error::unreachable(format!("{}: {other}{}", self.url, self.sign_in_advice)),
         })?;
         if response.status == 401 {
-            let reason = format!("{} wants a user and password that it knows: see --user and --password-file", self.url);
+            let reason =
+                format!("{} wants a user and password that it knows: see --user and --password-file{}", self.url, self.sign_in_advice);
             return Err(Error::named("security_exception", 401, reason));
         }
         if response.status < 400 { Ok(response) } else { Err(refusal(response.status, &response.body)) }

@@ -21,7 +21,7 @@ const QUEUE_BYTES: usize = 64 << 10;
 const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 
 /// An HTTP request.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Request {
     /// `GET` and so on.
     pub(crate) method: String,

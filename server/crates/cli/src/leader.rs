@@ -1,10 +1,11 @@
 //! Finds the cluster for a command that only the leader of a pair can run. Each command states where it runs as a [`RunsAt`].
 //!
 //! A command leaves the cluster that it would reach only if the user has named none, and only for a saved context. A context gets nothing
-//! but its own credentials, and they go to no other address.
+//! but its own credentials, and they go to no other address. It must be of the same user, so that a command gains no rights on its way.
 
 use crate::answer::entries;
 use crate::api::{Api, segment};
+use crate::client::Access;
 use crate::context::{self, Contexts};
 use crate::target::Target;
 use crate::words::quoted;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use tandem_api::overview::API;
 use tandem_api::protection::{PAIR_GROUP, ProtectionState, ProtectionStatus};
 use tandem_api::replication::GroupJson;
-use tandem_common::{Error, Result, join_all};
+use tandem_common::{Error, Result, join_all, pattern};
 
 /// The options that say where and as whom a command runs. Each takes a value.
 const CONNECTION_OPTIONS: [&str; 8] = ["--context", "--url", "--cacert", "--user", "--password-file", "--cert", "--key", "--data"];
@@ -26,10 +27,12 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 pub(crate) enum RunsAt<'a> {
     /// The one that it reaches.
     Either,
+    /// The same, but a standby that the user has not named says that it runs it.
+    EitherWithNotice,
     /// Only the leader.
     Leader,
-    /// The leader, or a standby without a witness that the user has named, which may restore indices of its own.
-    LeaderOrNamedStandby,
+    /// The leader, or a standby that the user has named, and that follows no index of these names.
+    RestorerOf(&'a str),
     /// The leader, unless these indices are the standby's own, as those of a drill are.
     OwnerOf(&'a str),
     /// The same, or a standby that forwards writes.
@@ -65,14 +68,16 @@ pub(crate) async fn target_unless_named(given: &Target) -> Result<Target> {
 /// # Errors
 /// The target is such a standby, and the user has named it, the leader has no context, or not exactly one cluster leads.
 pub(crate) async fn target(given: &Target, runs_at: RunsAt<'_>) -> Result<Target> {
-    if runs_at == RunsAt::Either {
+    if runs_at == RunsAt::Either || (runs_at == RunsAt::EitherWithNotice && given.is_explicit()) {
         return Ok(given.clone());
     }
     let api = given.api()?.within(STATUS_TIMEOUT);
+    // Only the cluster itself can tell which indices are its own.
+    let may_go_to_successor = !given.is_explicit() && matches!(runs_at, RunsAt::Leader | RunsAt::RestorerOf(_));
     let status = match progress::during("asking who leads", ProtectionStatus::fetch(&api)).await {
         Ok(Some(status)) if status.group.as_deref() == Some(PAIR_GROUP) => status,
-        Err(error) if error.is_unreachable_or_timeout() && !given.is_explicit() => {
-            let successor = progress::during("asking who leads", Box::pin(successor_of_current())).await;
+        Err(error) if error.is_unreachable_or_timeout() && may_go_to_successor => {
+            let successor = progress::during("asking who leads", Box::pin(successor_of_current())).await?;
             return Ok(successor.unwrap_or_else(|| given.clone()));
         }
         // A user who may not read the status gets the cluster's own refusal later.
@@ -81,23 +86,30 @@ pub(crate) async fn target(given: &Target, runs_at: RunsAt<'_>) -> Result<Target
 
     let here = &status.answered_by;
     let leader = &status.leader.name;
-    let refuse = |reason: String| Err(Error::illegal_argument(format!("only the leader can run this, and {reason}")));
+    if runs_at == RunsAt::EitherWithNotice {
+        if here != leader {
+            complain(&format!("this runs at the standby {here}; to run it at the leader {leader}, name that with --context"));
+        }
+        return Ok(given.clone());
+    }
     let is_split = status.state == ProtectionState::SplitBrain;
     if is_split && !given.is_explicit() {
         return refuse(format!("two clusters lead. Name one with --context, or see: {}", api.command("dr status")));
     }
-    if here == leader || is_split || Box::pin(standby_can_run(runs_at, given, &api, &status)).await {
+    if here == leader || is_split || Box::pin(standby_can_run(runs_at, given, &api)).await {
         return Ok(given.clone());
     }
     if status.leader.takes_writes != Some(true) {
         return refuse(format!("{here} knows of no cluster that takes writes. See: {}", api.command("dr status")));
     }
 
-    let words = without_connection(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
-    match context::find_for_uuid(&status.leader.uuid) {
+    let words = typed_words();
+    let own = find_for_user(&status.leader.uuid, &given.resolve()?.1);
+    match own.clone().or_else(|| context::find_for_uuid(&status.leader.uuid)) {
         Some(name) if given.is_explicit() => {
             refuse(format!("{here} is the standby of {leader}. Run:\n  tandem {words} --context {}", quoted(&name)))
         }
+        Some(name) if own.is_none() => refuse_other_user(&name),
         // The address of a context may have passed to another cluster since it was saved.
         Some(name) if Box::pin(status_if_leading(&name)).await.is_some_and(|theirs| theirs.leader.uuid == status.leader.uuid) => {
             complain(&format!("{here} is the standby, so this goes to the leader {leader}, with the context {name}"));
@@ -113,17 +125,48 @@ pub(crate) async fn target(given: &Target, runs_at: RunsAt<'_>) -> Result<Target
     }
 }
 
+fn refuse<T>(reason: impl std::fmt::Display) -> Result<T> {
+    Err(Error::illegal_argument(format!("only the leader can run this, and {reason}")))
+}
+
+fn refuse_other_user<T>(context: &str) -> Result<T> {
+    refuse(format!(
+        "its context {context} is of another user. To run it as that user:\n  tandem {} --context {}",
+        typed_words(),
+        quoted(context)
+    ))
+}
+
+fn typed_words() -> String {
+    without_connection(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()))
+}
+
+/// Returns a saved context of a cluster that signs in as the user of `access`: the usual one, if that does.
+fn find_for_user(uuid: &str, access: &Access) -> Option<String> {
+    let usual = context::find_for_uuid(uuid);
+    let all = Contexts::load().ok()?.contexts;
+    let suitable = all.into_iter().filter(|(_, saved)| saved.cluster_uuid() == Some(uuid) && saved.has_user_of(access));
+    suitable.map(|(name, _)| name).min_by_key(|name| usual.as_ref() != Some(name))
+}
+
 /// What the standby will not tell counts as a yes, so that the command gets its own answer.
-async fn standby_can_run(runs_at: RunsAt<'_>, given: &Target, api: &Api, status: &ProtectionStatus) -> bool {
+async fn standby_can_run(runs_at: RunsAt<'_>, given: &Target, api: &Api) -> bool {
     let indices = match runs_at {
-        RunsAt::Either => return true,
+        RunsAt::Either | RunsAt::EitherWithNotice => return true,
         RunsAt::Leader => return false,
-        RunsAt::LeaderOrNamedStandby => return status.witness.is_none() && given.is_explicit(),
-        RunsAt::OwnerOf(indices) | RunsAt::WriterOf(indices) => indices,
+        RunsAt::RestorerOf(_) if !given.is_explicit() => return false,
+        RunsAt::RestorerOf(indices) | RunsAt::OwnerOf(indices) | RunsAt::WriterOf(indices) => indices,
     };
     let Ok(group) = api.read::<GroupJson>(&format!("{API}/_group/{PAIR_GROUP}")).await else { return true };
     if matches!(runs_at, RunsAt::WriterOf(_)) && group.definition.forward_writes {
         return true;
+    }
+    if matches!(runs_at, RunsAt::RestorerOf(_)) {
+        let (excluded, included): (Vec<&str>, Vec<&str>) = indices.split(',').partition(|part| part.starts_with('-'));
+        let is_named = |name: &str| {
+            included.iter().any(|part| pattern::matches(part, name)) && !excluded.iter().any(|part| pattern::matches(&part[1..], name))
+        };
+        return !group.indices.iter().any(|member| is_named(member));
     }
     let local = api.get(&format!("/{}/_settings/index.uuid?local=true", segment(indices))).await.unwrap_or_default();
     let mut names = entries(&local).map(|(name, _)| name).peekable();
@@ -131,13 +174,16 @@ async fn standby_can_run(runs_at: RunsAt<'_>, given: &Target, api: &Api, status:
 }
 
 /// Returns the saved context of the one cluster that has taken over from that of the current context, which does not answer.
-async fn successor_of_current() -> Option<Target> {
-    let all = Contexts::load().ok()?;
-    let current = all.current.as_ref()?;
-    let lost_uuid = all.get(current).ok()?.cluster_uuid()?;
+async fn successor_of_current() -> Result<Option<Target>> {
+    let all = Contexts::load()?;
+    let Some(current) = &all.current else { return Ok(None) };
+    let lost = all.get(current)?;
+    let Some(lost_uuid) = lost.cluster_uuid() else { return Ok(None) };
+    let access = lost.access();
+    let context_for = |uuid: &str| find_for_user(uuid, &access).or_else(|| context::find_for_uuid(uuid));
     let other_uuids: BTreeSet<&str> =
         all.contexts.values().filter_map(|one| one.cluster_uuid()).filter(|uuid| *uuid != lost_uuid).collect();
-    let others: Vec<(&str, String)> = other_uuids.into_iter().filter_map(|uuid| Some((uuid, context::find_for_uuid(uuid)?))).collect();
+    let others: Vec<(&str, String)> = other_uuids.into_iter().filter_map(|uuid| Some((uuid, context_for(uuid)?))).collect();
 
     let asked: Vec<_> = others.iter().map(|(_, name)| status_if_leading(name)).collect();
     let mut successors = Vec::new();
@@ -147,9 +193,12 @@ async fn successor_of_current() -> Option<Target> {
             successors.push((name, leader.name));
         }
     }
-    let [(name, leader)] = successors.as_slice() else { return None };
+    let [(name, leader)] = successors.as_slice() else { return Ok(None) };
+    if !all.get(name)?.has_user_of(&access) {
+        return refuse_other_user(name);
+    }
     complain(&format!("the context {current} does not answer, so this goes to the leader {leader}, with the context {name}"));
-    Some(saved(name))
+    Ok(Some(saved(name)))
 }
 
 /// Returns the status at a context, if its cluster is the only one of a pair that takes writes.

@@ -1,6 +1,6 @@
 //! `tandem req`: sends one request, and prints the response on standard output.
 
-use super::client::Request;
+use super::client::{Request, Response};
 use super::leader::{self, RunsAt};
 use super::output::Output;
 use super::plan::{Consent, Plan};
@@ -86,16 +86,33 @@ impl Arguments {
             _ => false,
         }
     }
+
+    /// Whether a standby may have its own of what it changes: the roles that replication runs under, and their action groups.
+    fn may_be_local(&self) -> bool {
+        matches!(self.path.trim_matches('/').split(['/', '?']).nth(3), Some("roles" | "actiongroup" | "actiongroups"))
+    }
+
+    fn confirm(&self, target: &Target, output: Output) -> Result<()> {
+        let Some(cost) = &self.confirm else { return Ok(()) };
+        let step = format!("Send {} {} to {}.", self.method.to_ascii_uppercase(), self.path, target.api()?.url());
+        let plan = Plan { steps: vec![step], warnings: vec![cost.clone()], ..Plan::default() };
+        Consent { dry_run: false, yes: self.yes }.is_given(&plan, output).map(drop)
+    }
+}
+
+/// Whether a cluster has refused a change by a block, as a standby does.
+fn is_blocked(response: &Response) -> bool {
+    let body = serde_json::from_slice::<serde_json::Value>(&response.body);
+    response.status == 403 && body.is_ok_and(|body| body["error"]["type"] == "cluster_block_exception")
 }
 
 /// Sends the request.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let target = if arguments.needs_leader() { leader::target_unless_named(&arguments.target).await? } else { arguments.target.clone() };
-    if let Some(cost) = &arguments.confirm {
-        let step = format!("Send {} {} to {}.", arguments.method.to_ascii_uppercase(), arguments.path, target.api()?.url());
-        let plan = Plan { steps: vec![step], warnings: vec![cost.clone()], ..Plan::default() };
-        Consent { dry_run: false, yes: arguments.yes }.is_given(&plan, output)?;
+    let mut target = arguments.target.clone();
+    if arguments.needs_leader() && !arguments.may_be_local() {
+        target = leader::target_unless_named(&target).await?;
     }
+    arguments.confirm(&target, output)?;
     let default_type = if arguments.takes_lines() { "application/x-ndjson" } else { "application/json" };
     let request = Request {
         method: arguments.method.to_ascii_uppercase(),
@@ -105,7 +122,17 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         accepts_json: output == Output::Json,
         ..Request::default()
     };
-    let response = target.send(request, ANSWER_WAIT_MAX).await?;
+    let repeated = (arguments.needs_leader() && !target.is_explicit()).then(|| request.clone());
+    let mut response = target.send(request, ANSWER_WAIT_MAX).await?;
+    if let Some(request) = repeated.filter(|_| is_blocked(&response)) {
+        target = leader::target_unless_named(&target).await?;
+        // The leader's target names its context.
+        if target.is_explicit() {
+            arguments.confirm(&target, output)?;
+            response = target.send(request, ANSWER_WAIT_MAX).await?;
+        }
+    }
+
     let succeeded = arguments.expect.map_or(response.status < 400, |expected| response.status == expected);
     if arguments.with_status {
         say(format!("{}\n", response.status).as_bytes());
@@ -123,6 +150,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         complain(&format!("{} {} answered {}", arguments.method.to_ascii_uppercase(), arguments.path, response.status));
         if arguments.needs_leader()
             && response.status != 401
+            && target.is_explicit()
             && let Err(refusal) = Box::pin(leader::target(&target, RunsAt::Leader)).await
         {
             complain(&refusal.to_string());

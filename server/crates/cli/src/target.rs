@@ -1,10 +1,12 @@
 //! The node that a client command calls, and the credentials for it.
 //!
-//! On the machine of a secured node no options are needed: its data directory has the certificate authority and the initial password.
+//! On the machine of a secured node no options are needed: its data directory has the certificate authority and the initial password. But
+//! a context that was saved for a given URL takes the place of the default directory, even if it is stale.
 
 use super::api::Api;
-use super::client::{Access, Request, Response, send, split_url};
+use super::client::{Access, Failure, Request, Response, send, split_url};
 use super::context::{Contexts, SavedContext};
+use super::words::quoted;
 use base64::Engine as _;
 use serde_json::Value;
 use std::net::IpAddr;
@@ -198,11 +200,11 @@ impl Target {
 
         // A command that has all it needs must not fail for a damaged file.
         let all = Contexts::load().unwrap_or_default();
-        // The default data folder is only a guess at which cluster a loopback URL leads to.
+        // Either may be of another cluster than the URL leads to now. The user has saved the context, so it wins, and a failure names it.
         let is_saved = self.named_url().is_some_and(|url| all.find_for_url(&url).is_some());
         let (url, mut access) = self.resolve_options(if is_saved { DefaultFolder::Ignored } else { DefaultFolder::Used })?;
         // Another authority means another cluster, as behind a port that is forwarded anew.
-        let saved = all.find_for_url(&url).map(SavedContext::access);
+        let saved = all.find_for_url(&url).map(|(_, saved)| saved.access());
         if let Some(saved) = saved.filter(|saved| access.trusted.is_none() || access.trusted == saved.trusted) {
             access.trusted = saved.trusted;
             if access.authorization.is_none() && access.certificate.is_none() {
@@ -218,6 +220,14 @@ impl Target {
             return self.resolve_context(&saved);
         }
         self.resolve_options(DefaultFolder::Used)
+    }
+
+    /// Returns the end of the message of a failed sign-in, if a context applies that the user has not chosen.
+    fn stale_context_advice(&self) -> String {
+        let all = Contexts::load().unwrap_or_default();
+        let url = self.named_url().filter(|_| self.context.is_none() && self.data.is_none());
+        let Some((name, _)) = url.and_then(|url| all.find_for_url(&url)) else { return String::new() };
+        format!(". The context {name} was saved for this URL; if it is stale, give --data, or run: tandem context delete {}", quoted(name))
     }
 
     fn named_url(&self) -> Option<String> {
@@ -260,7 +270,9 @@ impl Target {
             ("--key", path(&self.key)),
             ("--data", path(&self.data)),
         ];
-        Ok(Api::new(url, access).reached_by(&options.into_iter().filter_map(|(name, value)| Some((name, value?))).collect::<Vec<_>>()))
+        Ok(Api::new(url, access)
+            .with_sign_in_advice(self.stale_context_advice())
+            .reached_by(&options.into_iter().filter_map(|(name, value)| Some((name, value?))).collect::<Vec<_>>()))
     }
 
     fn authorization(&self, first_password: Option<String>) -> Result<Option<String>> {
@@ -288,7 +300,13 @@ impl Target {
     /// As [`Self::resolve`]; no response within `limit`.
     pub(crate) async fn send(&self, request: Request, limit: Duration) -> Result<Response> {
         let (url, access) = self.resolve()?;
-        Ok(send(&Request { url, ..request }, &access, limit).await?)
+        send(&Request { url, ..request }, &access, limit).await.map_err(|failure| match failure {
+            Failure::Other(error) if !matches!(error, Error::Timeout { .. }) => match self.stale_context_advice() {
+                advice if advice.is_empty() => error,
+                advice => Error::unreachable(format!("{error}{advice}")),
+            },
+            other => other.into(),
+        })
     }
 
     /// Sends a request with an optional JSON body, and returns the status and the response. A response that is not JSON becomes a string.

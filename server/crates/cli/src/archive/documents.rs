@@ -14,46 +14,69 @@ use tandem_api::archive::{RestoredDocumentsJson, RestoredDocumentsOfIndexJson};
 use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
 
-const REPEAT: &str = "It is safe to repeat the command: it skips the documents that are back.";
-
-/// Shows the plan, and then asks for the very delete by query that the plan has shown.
-pub(super) async fn restore(api: &Api, repository: &str, mut body: Value, consent: &Consent, output: Output) -> Result<ExitCode> {
+/// Shows the plan, and then asks for the very delete by query that the plan has shown. `words` are the command without its time.
+pub(super) async fn restore(
+    api: &Api,
+    repository: &str,
+    words: &str,
+    mut body: Value,
+    consent: &Consent,
+    output: Output,
+) -> Result<ExitCode> {
     let patient = api.within(WORK_WAIT_MAX);
     let path = format!("{}/_restore_documents", path_of(repository));
     let dry_run = format!("{path}?dry_run=true");
     let planned: RestoredDocumentsJson = progress::during("planning", call_new(&patient, "POST", &dry_run, Some(&body))).await?;
-    if !consent.is_given(&plan(&planned), output)? {
+    let repeat = how_to_repeat(api, words, &planned);
+    if !consent.is_given(&plan(&planned, &repeat), output)? {
         return Ok(ExitCode::SUCCESS);
     }
 
     body["task"] = planned.task.into();
+    if let Some(millis) = planned.at_millis {
+        body["at"] = millis.into();
+    }
     let response = progress::during("restoring", patient.request("POST", &path, Some(&body))).await;
     let done: RestoredDocumentsJson =
-        response.map_err(|error| Error::named(error.type_name(), error.status(), format!("{error}. {REPEAT}")))?;
+        response.map_err(|error| Error::named(error.type_name(), error.status(), format!("{error}. {repeat}")))?;
     let is_complete = done.indices.iter().all(|index| index.failed == 0 && index.error.is_none());
-    output.print(&done, &outcome(&done, is_complete));
+    output.print(&done, &outcome(&done, is_complete, &repeat));
     Ok(failure_if(!is_complete))
 }
 
-fn plan(planned: &RestoredDocumentsJson) -> Plan {
+/// Without a time, a repeated command would undo the request that is the latest by then.
+fn how_to_repeat(api: &Api, words: &str, planned: &RestoredDocumentsJson) -> String {
+    let Some(millis) = planned.at_millis else {
+        return format!("Before you confirm a repeated command, check that its plan has the task {} (see --json).", planned.task);
+    };
+    let command = api.command(&format!("{words} --at {}", iso_time(millis)));
+    format!("If it is interrupted or fails, this goes on, and skips the documents that are back: {command}")
+}
+
+fn plan(planned: &RestoredDocumentsJson, repeat: &str) -> Plan {
     let mut plan = Plan { fields: to_json(planned), ..Plan::default() };
     let user = planned.user.as_ref().map(|user| format!(" by {user}")).unwrap_or_default();
     plan.subject.line(&format!("This undoes the delete by query on {}{user} at {}.", planned.target, iso_time(planned.started_millis)));
     let row =
         |index: &RestoredDocumentsOfIndexJson| (Tone::Plain, vec![index.name.clone(), grouped(index.restored), grouped(index.skipped)]);
     plan.subject.table(&["INDEX", ">COME BACK", ">SKIPPED"], &planned.indices.iter().map(row).collect::<Vec<_>>());
+    plan.subject.line(repeat);
 
     plan.steps = vec![
-        format!("Put {} back, as they were when they were deleted. No pipeline runs.", counted(planned.restored, "document")),
+        format!(
+            "Put up to {} back, with the sources that they had, but with new versions. No pipeline runs.",
+            counted(planned.restored, "document")
+        ),
         format!("Skip every id that was written or deleted since: {} so far. No live document changes.", grouped(planned.skipped)),
     ];
+    let [from, to] = [planned.from_millis, planned.to_millis].map(iso_time);
     plan.warnings
-        .push("Documents that others deleted while that request ran come back too: the archive cannot tell them apart.".to_owned());
+        .push(format!("All deletes between {from} and {to} are undone, also those of others: the archive cannot tell them apart."));
     plan.warnings.extend(planned.warnings.iter().map(|warning| with_options(warning)));
     plan
 }
 
-fn outcome(done: &RestoredDocumentsJson, is_complete: bool) -> Page {
+fn outcome(done: &RestoredDocumentsJson, is_complete: bool, repeat: &str) -> Page {
     let mut page = Page::default();
     let restored = counted(done.restored, "document");
     let summary = format!("Restored {restored}, and skipped {} that were written or deleted since.", grouped(done.skipped));
@@ -67,7 +90,7 @@ fn outcome(done: &RestoredDocumentsJson, is_complete: bool) -> Page {
         }
     }
     if !is_complete {
-        page.line(REPEAT);
+        page.line(repeat);
     }
     page
 }

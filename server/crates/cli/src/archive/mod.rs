@@ -75,18 +75,19 @@ enum Verb {
 }
 
 impl Arguments {
-    fn runs_at(&self) -> RunsAt<'static> {
-        match &self.verb {
+    async fn api(&self) -> Result<Api> {
+        let runs_at = match &self.verb {
             Verb::Status | Verb::Timelines(_) | Verb::Deletions(_) | Verb::TurnOn { .. } => RunsAt::Either,
             Verb::Start(_) | Verb::Flush | Verb::Stop(_) | Verb::Check(_) | Verb::Expire(_) | Verb::RemoveTimeline(_) => RunsAt::Leader,
-            Verb::Restore(restore) => restore.runs_at(&self.target),
-        }
+            Verb::Restore(restore) => return Box::pin(restore.api(&self.target)).await,
+        };
+        leader::api(&self.target, runs_at).await
     }
 }
 
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let api = leader::api(&arguments.target, arguments.runs_at()).await?;
+    let api = arguments.api().await?;
     let outcome = match &arguments.verb {
         Verb::Start(start) => Box::pin(start.run(&api, output)).await,
         Verb::Flush => Box::pin(flush(&api, output)).await,

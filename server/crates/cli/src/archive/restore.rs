@@ -4,13 +4,13 @@ use super::key::{DEFAULT_FILE, KeyFile};
 use super::source::Source;
 use super::{API, WORK_WAIT_MAX, documents, history, path_of, restoring};
 use crate::api::Api;
-use crate::leader::RunsAt;
+use crate::leader::{self, RunsAt};
 use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::snapshot::rename_rule;
 use crate::target::Target;
-use crate::words::{counted, grouped, listed, millis, parse_name, parse_setting};
+use crate::words::{counted, grouped, listed, millis, parse_name, parse_setting, quoted};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -132,12 +132,20 @@ struct Rejoined<'a> {
 }
 
 impl Restore {
-    pub(super) fn runs_at(&self, target: &Target) -> RunsAt<'static> {
-        if self.deleted_documents {
-            return RunsAt::Leader;
-        }
-        let runs_at = if self.definitions.is_empty() { RunsAt::LeaderOrNamedStandby } else { RunsAt::Leader };
-        runs_at.for_restore(target, self.consent.dry_run)
+    /// Returns the API of the cluster that is to run it.
+    pub(super) async fn api(&self, target: &Target) -> Result<Api> {
+        let indices = self.indices.join(",");
+        // A standby can register no repository.
+        let runs_at = if self.deleted_documents || !Box::pin(self.source.is_registered(&target.api()?)).await {
+            RunsAt::Leader
+        } else if self.indices.is_empty() || !self.definitions.is_empty() {
+            RunsAt::Leader.for_restore(target, self.consent.dry_run)
+        } else if self.prefix.is_some() || !self.rename.is_empty() {
+            RunsAt::EitherWithNotice
+        } else {
+            RunsAt::RestorerOf(&indices).for_restore(target, self.consent.dry_run)
+        };
+        leader::api(target, runs_at).await
     }
 
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
@@ -145,7 +153,10 @@ impl Restore {
         let repository = Box::pin(self.source.register(api)).await?;
         if self.deleted_documents {
             let fields = ["at", "indices", "key"].into_iter().filter_map(|name| Some((name, body.get(name)?.clone()))).collect();
-            let outcome = Box::pin(documents::restore(api, &repository.name, fields, &self.consent, output)).await;
+            let key = self.key_file.as_ref().map(|path| format!(" --key-file {}", quoted(&path.to_string_lossy()))).unwrap_or_default();
+            let words =
+                format!("archive restore {} --deleted-documents --indices {}{key}", self.source.words(), quoted(&self.indices.join(",")));
+            let outcome = Box::pin(documents::restore(api, &repository.name, &words, fields, &self.consent, output)).await;
             Box::pin(repository.release(api)).await;
             return outcome.map_err(reworded);
         }

@@ -5,6 +5,7 @@ use crate::api::{Api, segment};
 use crate::progress;
 use crate::snapshot::repository::definition;
 use crate::words::{parse_name, parse_setting, quoted};
+use serde_json::Value;
 use tandem_common::{Error, Result};
 
 /// The name that a location is registered under. It gets a number if it is taken.
@@ -38,10 +39,9 @@ impl Source {
             }
             return Ok(Registered { name: self.repository.clone(), is_new: false });
         }
-        let mut settings = self.repository_settings.clone();
-        settings.push(("readonly".to_owned(), "true".to_owned()));
-        let (wanted, known) = (definition(&self.repository, &settings), api.get("/_snapshot").await?);
-        if let Some((name, _)) = entries(&known).find(|(_, one)| one["type"] == wanted["type"] && one["settings"] == wanted["settings"]) {
+        let wanted = self.definition();
+        let known = api.get("/_snapshot").await?;
+        if let Some(name) = find(&known, &wanted) {
             return Ok(Registered { name: name.to_owned(), is_new: false });
         }
         let (mut name, mut number) = (NAME.to_owned(), 1);
@@ -54,11 +54,26 @@ impl Source {
         Ok(registered)
     }
 
+    /// Whether [`Self::register`] would change nothing. A cluster that does not tell counts as a yes, and gives its own answer later.
+    pub(super) async fn is_registered(&self, api: &Api) -> bool {
+        !self.repository.contains('/') || api.get("/_snapshot").await.ok().is_none_or(|known| find(&known, &self.definition()).is_some())
+    }
+
+    fn definition(&self) -> Value {
+        let mut settings = self.repository_settings.clone();
+        settings.push(("readonly".to_owned(), "true".to_owned()));
+        definition(&self.repository, &settings)
+    }
+
     /// Returns it as words of another command.
     pub(super) fn words(&self) -> String {
         let option = |(key, value): &(String, String)| format!("--repository-setting {}", quoted(&format!("{key}={value}")));
         std::iter::once(quoted(&self.repository)).chain(self.repository_settings.iter().map(option)).collect::<Vec<_>>().join(" ")
     }
+}
+
+fn find<'a>(known: &'a Value, wanted: &Value) -> Option<&'a str> {
+    entries(known).find(|(_, one)| one["type"] == wanted["type"] && one["settings"] == wanted["settings"]).map(|(name, _)| name)
 }
 
 impl Registered {

@@ -1,6 +1,7 @@
 //! The file of saved contexts. It holds secrets, so only its owner may read it.
 
 use crate::client::{Access, split_url};
+use base64::Engine as _;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -46,6 +47,15 @@ impl SavedContext {
     /// The UUID of the cluster that answered when it was saved.
     pub(crate) fn cluster_uuid(&self) -> Option<&str> {
         Some(&self.cluster.as_ref()?.cluster_uuid)
+    }
+
+    /// Whether it signs in with the same user name and the same certificate as `access`.
+    pub(crate) fn has_user_of(&self, access: &Access) -> bool {
+        let user = access.authorization.as_deref().map(|header| {
+            let pair = header.strip_prefix("Basic ").and_then(|text| base64::engine::general_purpose::STANDARD.decode(text).ok());
+            String::from_utf8_lossy(&pair.unwrap_or_default()).split(':').next().unwrap_or_default().to_owned()
+        });
+        self.user == user && self.cert.as_ref() == access.certificate.as_ref().map(|issued| &issued.certificate)
     }
 
     pub(crate) fn access(&self) -> Access {
@@ -101,14 +111,14 @@ impl Contexts {
     }
 
     /// Returns the context that was saved for a URL: the current one, or else that named after its cluster, or an administrator's.
-    pub(crate) fn find_for_url(&self, url: &str) -> Option<&SavedContext> {
+    pub(crate) fn find_for_url(&self, url: &str) -> Option<(&String, &SavedContext)> {
         let place = |url: &str| Some((url.starts_with("https://"), split_url(url).ok()?));
         let wanted = place(url)?;
         let rank = |(name, saved): &(&String, &SavedContext)| {
             let is_named_after_cluster = saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_name == **name);
             (self.current.as_ref() != Some(*name), !is_named_after_cluster, saved.user.as_deref() != Some("admin"))
         };
-        self.contexts.iter().filter(|(_, saved)| place(&saved.url).as_ref() == Some(&wanted)).min_by_key(rank).map(|(_, saved)| saved)
+        self.contexts.iter().filter(|(_, saved)| place(&saved.url).as_ref() == Some(&wanted)).min_by_key(rank)
     }
 
     /// Returns the context for a cluster: that of the same name, or else an administrator's. There is none if two clusters have the

@@ -67,19 +67,20 @@ enum Verb {
 }
 
 impl Arguments {
-    fn runs_at(&self) -> RunsAt<'static> {
-        match &self.verb {
+    async fn api(&self) -> Result<Api> {
+        let runs_at = match &self.verb {
             Verb::List { .. } | Verb::Status { .. } => RunsAt::Either,
             Verb::Create(_) | Verb::Delete { .. } => RunsAt::Leader,
             Verb::Repositories(repositories) => repositories.runs_at(),
-            Verb::Restore(restore) => restore.runs_at(&self.target),
-        }
+            Verb::Restore(restore) => return Box::pin(restore.api(&self.target)).await,
+        };
+        leader::api(&self.target, runs_at).await
     }
 }
 
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let api = leader::api(&arguments.target, arguments.runs_at()).await?;
+    let api = arguments.api().await?;
     match &arguments.verb {
         Verb::Repositories(repositories) => repositories.run(&api, output).await?,
         Verb::Create(create) => return create.run(&api, output).await,

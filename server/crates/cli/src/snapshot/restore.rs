@@ -3,7 +3,7 @@
 use super::{WORK_WAIT_MAX, path_of, rename_rule};
 use crate::answer::{entries, items, number, text, texts};
 use crate::api::Api;
-use crate::leader::RunsAt;
+use crate::leader::{self, RunsAt};
 use crate::output::{Output, Page, Tone, failure_if};
 use crate::plan::{Consent, Plan};
 use crate::progress::{POLL_INTERVAL, Progress, Unit};
@@ -53,9 +53,21 @@ pub(super) struct Restore {
 }
 
 impl Restore {
-    pub(super) fn runs_at(&self, target: &Target) -> RunsAt<'static> {
-        let runs_at = if self.global_state { RunsAt::Leader } else { RunsAt::LeaderOrNamedStandby };
-        runs_at.for_restore(target, self.consent.dry_run)
+    /// Returns the API of the cluster that is to run it.
+    pub(super) async fn api(&self, target: &Target) -> Result<Api> {
+        if self.global_state {
+            return leader::api(target, RunsAt::Leader.for_restore(target, self.consent.dry_run)).await;
+        }
+        if self.prefix.is_some() || !self.rename.is_empty() {
+            return leader::api(target, RunsAt::EitherWithNotice).await;
+        }
+        // Only a named standby may keep the command, so only then do the names matter.
+        let mut names = Vec::new();
+        if target.is_explicit() {
+            let found = target.api()?.get(&path_of(&self.repository, &self.snapshot)).await?;
+            names.extend(self.targets(&texts(&found["snapshots"][0]["indices"]))?.into_iter().map(|(_, name)| name));
+        }
+        leader::api(target, RunsAt::RestorerOf(&names.join(",")).for_restore(target, self.consent.dry_run)).await
     }
 
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
