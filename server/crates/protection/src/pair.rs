@@ -185,7 +185,7 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
         failover.reason = "the pair has ended".to_owned();
     }
 
-    // The voters grant one lease at a time, so the lease of one cluster proves that a silent other takes no writes.
+    // The voters grant one lease at a time, so the lease of one cluster fences a silent other. Only an operator can override that.
     let mut standby_site = standby.site();
     if !is_split && leader.report.is_some_and(|report| report.holds_lease) {
         standby_site.takes_writes.get_or_insert(false);

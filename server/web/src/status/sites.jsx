@@ -54,7 +54,7 @@ export function Sites({ status }) {
  * @param {string} withoutWrites
  */
 function describeWrites({ takes_writes: takesWrites, reachable }, withoutWrites) {
-  if (takesWrites === false && reachable === false) return "Fenced: it cannot take writes";
+  if (takesWrites === false && reachable === false) return "Fenced: takes no writes unless it is forced";
   if (takesWrites === null) return "Whether it takes writes is unknown";
   return takesWrites ? "Takes the writes" : withoutWrites;
 }

@@ -38,7 +38,7 @@ pub(super) fn check(world: &World) -> Verdict {
             failover_happens(world, site)?;
         }
         state_is_true(world, status, &writable)?;
-        story_is_true(status, &writable)?;
+        story_is_true(world, status, &writable)?;
     }
     if let [Some(east), Some(west)] = &statuses
         && world.is_linked()
@@ -113,9 +113,11 @@ fn state_is_true(world: &World, status: &ProtectionStatus, writable: &[Vec<Arc<I
     require(!has_to_heal || status.state == ProtectionState::Protected, &format!("the pair does not heal: {}", status.headline))
 }
 
-fn story_is_true(status: &ProtectionStatus, writable: &[Vec<Arc<IndexMetadata>>; 2]) -> Verdict {
+fn story_is_true(world: &World, status: &ProtectionStatus, writable: &[Vec<Arc<IndexMetadata>>; 2]) -> Verdict {
     if let Some(standby) = status.standby.as_ref().filter(|site| site.reachable == Some(false) && site.takes_writes == Some(false)) {
-        require(writable[usize::from(standby.name == NAMES[1])].is_empty(), "a silent cluster that is called fenced takes writes")?;
+        let site = usize::from(standby.name == NAMES[1]);
+        let is_forced = world.sites[site].leads.groups.values().any(|lead| lead.is_forced);
+        require(is_forced || writable[site].is_empty(), "a silent cluster that is called fenced takes writes")?;
     }
 
     // No time passes in the model, so the other cluster has never been silent for long.

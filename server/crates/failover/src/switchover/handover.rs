@@ -273,7 +273,7 @@ pub(super) async fn outlast_follower(services: &CcrServices, operation: &Operati
     match reclaim(services, group, &operation.id, waited).await? {
         Reclaim::NotDue => Ok(None),
         Reclaim::Pending => {
-            Ok(Some(Attempt::Waiting(format!("[{follower}] does not answer, so this cluster asks the witness for the lead"))))
+            Ok(Some(Attempt::Waiting(format!("[{follower}] does not answer, so this cluster asks the witness to remain the leader"))))
         }
         Reclaim::Won => Err(given_up(format!("cluster [{follower}] does not answer, and has not kept the leader lease"))),
     }
