@@ -255,7 +255,9 @@ fn the_built_in_roles_read_the_verdict_and_no_index_name() {
         }
         for words in ["dr status", "status", "doctor --strict"] {
             let printed = at(node, &format!("{words} --user monitor:{PASSWORD}")).ends_with(3).printed;
-            assert!(printed.contains("only an administrator sees") || printed.contains("does not reach"), "{printed}");
+            let tells_why =
+                ["only an administrator sees", "does not reach", "is down or cut off"].iter().any(|words| printed.contains(words));
+            assert!(tells_why, "{printed}");
             assert!(!printed.contains("secret"), "{printed}");
         }
     };

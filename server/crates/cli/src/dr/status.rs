@@ -97,7 +97,9 @@ fn add_summary(page: &mut Page, status: &ProtectionStatus) {
 fn describe_site(site: &Site, without_writes: &str, status: &ProtectionStatus) -> String {
     let condition = match (site.reachable, site.takes_writes) {
         (None, _) => "has not answered yet",
-        (Some(false), Some(false)) if Some(site) != status.witness.as_ref() => "does not answer, and is fenced: it takes no writes unless an operator forces it",
+        (Some(false), Some(false)) if Some(site) != status.witness.as_ref() => {
+            "does not answer, and is fenced: it takes no writes unless an operator forces it"
+        }
         (Some(false), _) => "does not answer",
         (Some(true), None) => "is reachable",
         (Some(true), Some(true)) => "takes writes",

@@ -375,7 +375,7 @@ fn log_change(before: Option<&Record>, record: &Record) {
             leader = record.name_of(&record.holder),
             epoch = record.epoch,
             phase = ?record.phase,
-            in_sync = in_sync.join(","),
+            heirs = in_sync.join(","),
             mode = record.terms.mode.as_str(),
             "the leader lease of a replication group has changed"
         );
