@@ -48,6 +48,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="TandemNodeDown",instance="a"}', value: 1}
           - {labels: '{alertname="TandemFollowerNotSynchronous"}', value: 1}
+  - name: a link that keeps dropping briefly hides no lag
+    interval: 1m
+    input_series:
+      - {series: 'tandem_replication_leader_reachable{job="tandem-west",index="x",leader_alias="east"}', values: 1 0 1 0 1 0 1 0 1 0 1}
+      - {series: 'tandem_replication_lag_seconds{job="tandem-west",index="x"}', values: 0+50x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TandemReplicationLag"}', value: 1}
   - name: two leaders raise an alert at once
     interval: 1m
     input_series:

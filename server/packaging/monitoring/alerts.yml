@@ -173,7 +173,7 @@ groups:
         expr: >-
           max by (job) (tandem_replication_lag_seconds) > 60
           unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
-          unless on (job) tandem_replication_leader_reachable == 0
+          unless on (job) ALERTS{alertname="TandemLeaderUnreachable",alertstate="firing"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -213,7 +213,7 @@ groups:
       - alert: TandemPairUnprotected
         expr: >-
           max by (job) (tandem_protection_state{state=~"unprotected|split_brain"}) == 1
-          unless on (job) tandem_replication_leader_reachable == 0
+          unless on (job) ALERTS{alertname="TandemLeaderUnreachable",alertstate="firing"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -244,7 +244,7 @@ groups:
         expr: >-
           max by (job, group) (tandem_replication_ready{group!=""}) == 0
           unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
-          unless on (job) tandem_replication_leader_reachable == 0
+          unless on (job) ALERTS{alertname="TandemLeaderUnreachable",alertstate="firing"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -262,7 +262,7 @@ groups:
         expr: >-
           max by (job, group) (tandem_replication_moment_age_seconds) > 60
           unless on (job) tandem_protection_state{state=~"unprotected|split_brain"} == 1
-          unless on (job) tandem_replication_leader_reachable == 0
+          unless on (job) ALERTS{alertname="TandemLeaderUnreachable",alertstate="firing"}
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -61,7 +61,7 @@ fn assert_true_and_harmless(samples: &[Value]) {
             "steady" => &["Protected: ", "Degraded: ", "Unknown: ", "Unprotected: "][..],
             "leader_down" | "standby_down" => &["is down or cut off"],
             "partitioned" => &["is cut off"],
-            "leader_changing" => &["The leader is changing"],
+            "leader_changing" => &["while the leader changes"],
             "switching_over" => &["Switchover: east is taking over from west"],
             "failed_over" => &["took over", "has taken over"],
             "rejoining" => &["is rejoining", "rejoins when"],
@@ -119,7 +119,7 @@ fn the_headline_names_the_phase_and_no_advice_is_destructive() {
     for words in ["dr status", "doctor"] {
         let printed = at(east, words).printed;
         assert!(!printed.contains("lost write"), "{printed}");
-        assert!(printed.contains("set aside 1 write") || printed.contains("1 unacknowledged write"), "{printed}");
+        assert!(printed.contains("set aside 1 write") || printed.contains("1 set-aside write"), "{printed}");
     }
 
     let switchover = sample([east.client(), west.client()], || {

@@ -243,8 +243,6 @@ table! {
 
     // Notes
     LostWrites = "lost_writes".about(Cluster);
-    /// A former leader has set writes aside, and the promotion that ended its leadership is proven to have kept every acknowledged one.
-    UnacknowledgedWrites = "unacknowledged_writes".about(Cluster);
     DeletionsNotReplicated = "deletions_not_replicated".about(Cluster).public();
     RetiredIndex = "retired_index".about(Cluster).doctor(Warning);
     /// While indices change sides, they seem to exist only in the standby.

@@ -2,14 +2,13 @@
 
 use super::facts::Facts;
 use super::{Report, Severity};
-use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::LostIndexJson;
 use tandem_api::text::{counted, listed, quoted};
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     let Some(lost) = &facts.lost_writes else { return };
-    let are_unacknowledged = facts.replication.pair.as_ref().is_some_and(ProtectionStatus::has_only_unacknowledged_writes);
-    let noun = if are_unacknowledged { "unacknowledged write" } else { "lost write" };
+    let was_lossless = facts.replication.pair.as_ref().is_some_and(|pair| pair.lossless_succession(&pair.answered_by).is_some());
+    let noun = if was_lossless { "set-aside write" } else { "lost write" };
     for &LostIndexJson { ref index, pending, unreadable_lines: unreadable, .. } in &lost.indices {
         if pending > 0 {
             let message = format!("[{index}] has {} that nobody has replayed or discarded", counted(pending, noun));

@@ -25,7 +25,7 @@ pub struct FollowProgress {
 pub struct Progress {
     /// The leader's last reported global checkpoint.
     pub(crate) leader_checkpoint: Option<SeqNo>,
-    /// When that checkpoint was first reported.
+    /// When that checkpoint was first reported, or the present primary last confirmed that it has nothing later.
     checkpoint_heard: Option<Instant>,
     /// When the follower fell behind; `None` while it is caught up.
     pub(crate) behind_since: Option<Instant>,
@@ -108,6 +108,12 @@ impl FollowProgress {
             // Writes made while the leader was unreachable may date back to the loss of contact.
             inner.behind_since = inner.silent_since.or_else(|| Some(clock::now()));
         }
+    }
+
+    /// Records that the leader's present primary had nothing that the follower lacks when it was asked.
+    pub(crate) fn note_in_step(&self, asked: Instant) {
+        let mut inner = self.inner.lock();
+        inner.checkpoint_heard = inner.checkpoint_heard.max(Some(asked));
     }
 
     /// Counts operations that arrived.

@@ -182,8 +182,12 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
         // Under a delay the global checkpoint stays behind on purpose, so the lag counts what has been received.
         let at = shard.confirmed_checkpoint();
         let shared = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
+        let asked = clock::now();
         let response = leader_position(services, state, entry, number, shared).await;
         let progress = services.follow_progress(&key).unwrap_or_default();
+        if response.as_ref().is_some_and(|response| response.checkpoint <= at.0) {
+            progress.note_in_step(asked);
+        }
         // Read before the wait below, in which a stream that is steadily behind would reach the position that the leader has named.
         let (stats, known) = (shard.stats(), progress.get());
 

@@ -2,24 +2,29 @@
 
 use crate::problems::ProblemList;
 use crate::site::{SiteReport, SiteRole};
-use tandem_api::problem::Severity::{Critical, Note};
+use tandem_api::problem::Severity::{Critical, Warning};
 use tandem_api::problem::{Problem, ProblemKind, Subject};
-use tandem_api::protection::LeaderChange;
-use tandem_api::text::counted;
+use tandem_api::protection::ProtectionStatus;
+use tandem_api::text::{AFTER_LOSSLESS_PROMOTION, counted};
 
-/// The names in a pair whose leader has changed.
+/// The former leader of a switchover follows within seconds. It has no timeout for that, so after this time it counts as stuck.
+const FOLLOW_GRACE_MILLIS: i64 = 30_000;
+
+/// A change of the leader.
 #[derive(Clone, Copy)]
 pub(crate) struct Succession<'a> {
     pub(crate) group: &'a str,
     pub(crate) former: &'a str,
     pub(crate) leader: &'a str,
     pub(crate) rejoins_by_itself: bool,
+    /// How long ago the leader was promoted, in milliseconds.
+    pub(crate) age_millis: i64,
 }
 
 /// Returns the problems of a former leader that still hold. It judges its shards, its voters and its archive as a leader would, and it may
 /// not even know yet that it was deposed, so its remedies would undo the failover.
 pub(crate) fn problems(report: &SiteReport, succession: Succession<'_>) -> Vec<Problem> {
-    let Succession { group, former, leader, rejoins_by_itself } = succession;
+    let Succession { group, former, leader, rejoins_by_itself, age_millis } = succession;
     let mut list = ProblemList::new(former);
     let own_view = report.problems.iter().find(|problem| problem.kind == ProblemKind::LeadLost);
 
@@ -32,7 +37,7 @@ pub(crate) fn problems(report: &SiteReport, succession: Succession<'_>) -> Vec<P
         list.add(Critical, ProblemKind::LeadLost, &message, &advice);
     } else if rejoins_by_itself {
         let message = format!("{former} takes no writes, and is about to follow {leader}");
-        list.add(Critical, ProblemKind::LeadLost, &message, "This ends by itself.");
+        list.add(Critical, ProblemKind::LeadLost, &message, &format!("This ends by itself. If it stays, run `tandem doctor` at {former}."));
     } else {
         // A former leader that knows of its successor may also know which writes only it has.
         let message = match own_view {
@@ -42,27 +47,25 @@ pub(crate) fn problems(report: &SiteReport, succession: Succession<'_>) -> Vec<P
         list.add(Critical, ProblemKind::LeadLost, &message, &format!("Let {former} rejoin as the standby.")).rejoin(group, former, leader);
     }
 
+    if let Some(detail) =
+        report.switchover.as_ref().map(|half| &half.detail).filter(|detail| !detail.is_empty() && age_millis > FOLLOW_GRACE_MILLIS)
+    {
+        let advice = format!("It tries again by itself. Remove the cause, which `tandem doctor` at {former} may explain.");
+        list.add(Warning, ProblemKind::RejoinFailed, &format!("{former} has not finished the switchover: {detail}"), &advice);
+    }
+
     list.found.extend(report.problems.iter().filter(|problem| problem.kind.traits().subject == Subject::Cluster).cloned());
     list.found
 }
 
-/// Rewords the note about the writes that a cluster has set aside, if it did so only after a lossless promotion of the other.
-pub(crate) fn explain_set_aside_writes(problems: &mut [Problem], name: &str, report: &SiteReport, events: &[LeaderChange]) {
-    let Some(set_aside) = report.set_aside else { return };
-    let Some(promotion) = events.iter().find(|event| event.leader != name) else { return };
-    if !promotion.lossless || set_aside.first_saved_millis < promotion.at_millis {
+/// Rewords the note about the writes that a cluster has set aside, if its successor is proven to have kept every acknowledged one.
+pub(crate) fn explain_set_aside_writes(status: &mut ProtectionStatus, former: &str, report: &SiteReport) {
+    if report.set_aside_writes == 0 || status.lossless_succession(former).is_none() {
         return;
     }
-
-    for problem in problems.iter_mut().filter(|problem| problem.kind == ProblemKind::LostWrites && problem.cluster == name) {
-        problem.kind = ProblemKind::UnacknowledgedWrites;
-        problem.severity = Note;
-        problem.message = format!(
-            "{name} has set aside {} when it rejoined; {} took over with every acknowledged one",
-            counted(set_aside.pending, "write"),
-            promotion.leader
-        );
-        problem.remedy.advice =
-            "Their clients got an error or no answer, and may have sent them again. Look at them, then discard or replay them.".to_owned();
+    for problem in status.problems.iter_mut().filter(|problem| problem.kind == ProblemKind::LostWrites && problem.cluster == former) {
+        problem.message =
+            format!("{former} has set aside {} that nobody has replayed or discarded", counted(report.set_aside_writes, "write"));
+        problem.remedy.advice = format!("{AFTER_LOSSLESS_PROMOTION} {}", problem.remedy.advice);
     }
 }

@@ -4,7 +4,7 @@
 
 use crate::problems::LeaderSilence;
 use crate::site::{SiteReport, SiteRole};
-use tandem_api::problem::{Problem, ProblemKind, Severity};
+use tandem_api::problem::{Problem, ProblemKind, Severity, Subject};
 use tandem_api::protection::{LeaderChange, LeaderChangeKind, LossExtent, Phase, ProtectionState, ProtectionStatus};
 use tandem_api::text::counted;
 
@@ -16,7 +16,9 @@ const AFTERMATH_MILLIS: i64 = 3_600_000;
 pub(crate) struct Background<'a> {
     pub(crate) leader: Option<&'a SiteReport>,
     pub(crate) standby: Option<&'a SiteReport>,
-    /// Whether the standby is a former leader that will follow without a person.
+    /// Whether the standby is a former leader that has yet to follow.
+    pub(crate) is_deposed: bool,
+    /// Whether a former leader will follow without a person.
     pub(crate) rejoins_by_itself: bool,
     pub(crate) now_millis: i64,
 }
@@ -89,23 +91,28 @@ impl<'a> Story<'a> {
 
     fn leader_change(&self) -> Option<(Phase, String)> {
         let Self { leader, standby, background, .. } = *self;
-        if background.leader.is_some_and(|report| report.is_in_switchover && report.role != SiteRole::Leader)
-            && background.standby.is_some_and(|report| report.is_in_switchover)
+        if let Some(own) = background.leader.filter(|report| report.role != SiteRole::Leader).and_then(|report| report.switchover.as_ref())
+            && background.standby.is_some_and(|report| report.switchover.is_some())
         {
-            // The cluster that is to lead is called the leader as soon as it is promoted.
-            let is_promoted = background.standby.is_some_and(|report| report.role != SiteRole::Standby);
-            let (old, new) = if is_promoted { (standby, leader) } else { (leader, standby) };
+            let (old, new) = if own.is_target { (standby, leader) } else { (leader, standby) };
             let pause = "Writes pause meanwhile, and no acknowledged one is lost.";
             return Some((Phase::SwitchingOver, format!("Switchover: {new} is taking over from {old}. {pause} {}", self.to_do())));
         }
 
         let changing = self.problem(&ProblemKind::LeaderChanging)?;
-        Some((Phase::LeaderChanging, format!("The leader is changing: {}. {}", changing.message, self.to_do())))
+        let is_alone = self.problem(&ProblemKind::StandbyUnreachable).is_some();
+        let rest = if is_alone { format!("{standby} is down or cut off.") } else { self.to_do() };
+        Some((Phase::LeaderChanging, format!("{}. {rest}", changing.message)))
     }
 
     /// The view of a standby whose leader is silent.
     fn leader_down(&self) -> Option<(Phase, String)> {
         let Self { leader, standby, .. } = *self;
+        // One call has failed, but another has brought its report.
+        if self.background.leader.is_some() {
+            return None;
+        }
+
         let loss = match self.status.data_loss.extent {
             LossExtent::None => format!("{standby} has every acknowledged write."),
             LossExtent::Bounded | LossExtent::Unknown | LossExtent::All => format!("{standby} may lack the latest acknowledged writes."),
@@ -150,7 +157,7 @@ impl<'a> Story<'a> {
     /// The other cluster answers, but neither leads nor follows.
     fn former_leader(&self) -> Option<(Phase, String)> {
         let Self { leader, standby, background, .. } = *self;
-        let former = background.standby.filter(|report| report.role != SiteRole::Standby)?;
+        let former = background.standby.filter(|report| background.is_deposed || report.role == SiteRole::FormerLeader)?;
         let lost = self.problem(&ProblemKind::LeadLost).filter(|problem| problem.cluster == standby)?;
         let took_over = match self.newest_change() {
             _ if background.leader.is_none() => format!("{leader} has taken over, and {standby} does not reach it."),
@@ -165,6 +172,8 @@ impl<'a> Story<'a> {
             Some((Phase::FailedOver, format!("{took_over} {}.", lost.message)))
         } else if former.lacks_primaries() {
             Some((Phase::Rejoining, format!("{took_over} {standby} rejoins when its shards have started.")))
+        } else if !former.reports_failed_rejoin {
+            Some((Phase::Rejoining, format!("{standby} is rejoining. {took_over} If this stays, run `tandem doctor` at {standby}.")))
         } else {
             Some((Phase::Rejoining, format!("{standby} is rejoining. {took_over} {}", self.to_do())))
         }
@@ -180,7 +189,13 @@ impl<'a> Story<'a> {
         }
 
         let progress = report.copied_percent.map(|percent| format!(": {percent} %")).unwrap_or_default();
-        let to_do = if report.is_copy_interrupted { "The copy was interrupted, and is tried again.".to_owned() } else { self.to_do() };
+        let to_do = if report.is_copy_interrupted {
+            "The copy was interrupted, and is tried again.".to_owned()
+        } else if worst.kind == ProblemKind::Copying && report.copied_percent.is_none() {
+            format!("No copy has begun; if this stays, run `tandem doctor` at {standby}.")
+        } else {
+            self.to_do()
+        };
         Some(match self.recent_change() {
             Some(change) => (Phase::Rejoining, format!("{standby} is rejoining{progress}. {} {to_do}", self.took_over(change))),
             None => (Phase::CatchingUp, format!("{standby} is catching up with {leader}{progress}. {leader} takes writes. {to_do}")),
@@ -207,7 +222,8 @@ impl<'a> Story<'a> {
         let needs_person = |problem: &&Problem| {
             let traits = problem.kind.traits();
             let is_rejoining = problem.kind == ProblemKind::LeadLost && self.background.rejoins_by_itself;
-            let is_passing = traits.ends_by_itself || is_rejoining || (traits.is_transient && problem.severity < Severity::Critical);
+            let is_brief = traits.is_transient && problem.severity < Severity::Critical && traits.subject != Subject::Contents;
+            let is_passing = traits.ends_by_itself || is_rejoining || is_brief;
             problem.severity > Severity::Note && problem.caused_by.is_none() && !is_passing
         };
         match self.status.problems.iter().filter(needs_person).count() {

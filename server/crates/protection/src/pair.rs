@@ -136,13 +136,21 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
     }
 
     // Once a cluster leads for certain, what its predecessor thinks of leases, shards and the witness is out of date.
-    let is_deposed = !is_split && leader.role() == Some(SiteRole::Leader) && standby.role().is_some_and(|role| role != SiteRole::Standby);
-    let rejoins_by_itself = rejoins_by_itself(state, group) || standby.report.is_some_and(|report| report.is_in_switchover);
+    let is_deposed = !is_split && leader.report.zip(standby.report).is_some_and(|(own, other)| has_deposed(own, other));
+    let is_in_switchover = [&leader, &standby].iter().any(|member| member.report.is_some_and(|report| report.switchover.is_some()));
+    let rejoins_by_itself = rejoins_by_itself(state, group) || is_in_switchover;
+    let events = leader_changes(&leader, &standby);
     let mut problems = list.found;
     match standby.report {
         Some(report) if is_deposed => {
-            let succession =
-                Succession { group: &group.name, former: &standby.identity.name, leader: &leader.identity.name, rejoins_by_itself };
+            let age_millis = events.first().map_or(0, |event| now_millis - event.at_millis);
+            let succession = Succession {
+                group: &group.name,
+                former: &standby.identity.name,
+                leader: &leader.identity.name,
+                rejoins_by_itself,
+                age_millis,
+            };
             problems.extend(former_leader::problems(report, succession));
         }
         Some(report) => problems.extend(report.problems.iter().cloned()),
@@ -150,13 +158,6 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
     }
     problems.extend(leader.report.iter().flat_map(|report| &report.problems).cloned());
     let mut problems = merge(problems, &standby.identity.name);
-
-    let events = leader_changes(&leader, &standby);
-    for member in [&leader, &standby] {
-        if let Some(report) = member.report {
-            former_leader::explain_set_aside_writes(&mut problems, &member.identity.name, report, &events);
-        }
-    }
 
     let synchronous = leader.report.map_or(group.options.synchronous, |report| report.is_synchronous);
     let data_loss = joint_data_loss(&leader, &standby);
@@ -195,7 +196,7 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
     let witness = state.leads.record(&group.name).map(|record| record.terms.witness.clone());
 
     let without_standby = if group.options.alone_after.limit.is_some() { "continue" } else { "stop" };
-    let status = ProtectionStatus {
+    let mut status = ProtectionStatus {
         state: protection,
         phase: None,
         headline: String::new(),
@@ -220,7 +221,25 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
         problems,
         events,
     };
-    headline::add(for_reader(status, reader), Background { leader: leader.report, standby: standby.report, rejoins_by_itself, now_millis })
+    for member in [&leader, &standby] {
+        if let Some(report) = member.report {
+            former_leader::explain_set_aside_writes(&mut status, &member.identity.name, report);
+        }
+    }
+
+    let background = Background { leader: leader.report, standby: standby.report, is_deposed, rejoins_by_itself, now_millis };
+    headline::add(for_reader(status, reader), background)
+}
+
+/// Whether a cluster leads in the place of the other, which does not follow it. A leader that has only stopped, as for an election among
+/// its nodes, may be the newer one.
+fn has_deposed(leader: &SiteReport, other: &SiteReport) -> bool {
+    leader.role == SiteRole::Leader
+        && match other.role {
+            SiteRole::FormerLeader => true,
+            SiteRole::StoppedLeader => leader.promotions > other.promotions,
+            SiteRole::Standby | SiteRole::Leader => false,
+        }
 }
 
 /// Returns the latest changes of the leader, the newest first.

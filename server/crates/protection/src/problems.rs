@@ -17,7 +17,7 @@ use tandem_api::text::{confirmed_request, counted, quoted};
 use tandem_cluster::lead::Objection;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE};
-use tandem_common::wording;
+use tandem_common::{ErrorClass, wording};
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, PromotedStandby, Unreplicated};
 use tandem_state::pause_cause::PauseCause;
@@ -125,7 +125,7 @@ pub(crate) fn leader_silence(group: &Group, seen: &Observations<'_>, assessment:
         record.is_automatic() && matches!(report.voters.get(&record.terms.witness.uuid), Some(Some(_)))
     });
 
-    Some(if error.status() == 403 {
+    Some(if error.class() == ErrorClass::Forbidden {
         LeaderSilence::Refuses
     } else if seen.lease.is_cut_off_from_holder {
         LeaderSilence::StillLeads
@@ -184,7 +184,7 @@ impl Finder<'_> {
             }
             Leadership::Deposed if group.is_replaced() => self.replaced(),
             Leadership::TakingOver | Leadership::HandingOver => {
-                let message = format!("writes{to_group} are paused until the new leader is ready");
+                let message = format!("{here} pauses writes{to_group} while the leader changes");
                 self.list.add(Critical, ProblemKind::LeaderChanging, &message, "This ends by itself, normally within seconds.");
             }
             Leadership::NoQuorum if self.state.unvalidated_reason(self.group).is_some() => {

@@ -11,6 +11,7 @@ use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
 use tandem_api::problem::{Problem, ProblemKind};
 use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
 use tandem_api::text::{counted, quoted};
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::groups::{Group, HELD_PREFIX};
 use tandem_state::operations::Kind;
@@ -42,9 +43,11 @@ pub struct SiteReport {
     pub(crate) archive: Option<ArchiveSummary>,
     pub(crate) problems: Vec<Problem>,
     pub(crate) events: Vec<LeaderChange>,
-    /// Whether it runs its half of a switchover.
     #[serde(default)]
-    pub(crate) is_in_switchover: bool,
+    pub(crate) switchover: Option<SwitchoverHalf>,
+    /// Whether it would report a rejoin that keeps failing, as release 0.12 does not.
+    #[serde(default)]
+    pub(crate) reports_failed_rejoin: bool,
     /// On a standby that copies: how much of its shards it has.
     #[serde(default)]
     pub(crate) copied_percent: Option<u8>,
@@ -54,8 +57,9 @@ pub struct SiteReport {
     /// Whether the voters grant it the leader lease, so that the other cluster takes no writes.
     #[serde(default)]
     pub(crate) holds_lease: bool,
+    /// The writes that it has given up in order to follow, and that nobody has replayed or discarded.
     #[serde(default)]
-    pub(crate) set_aside: Option<SetAsideWrites>,
+    pub(crate) set_aside_writes: u64,
     /// What it can tell of a silent leader. This and the next matter only where the other cluster gets no report, so they do not travel.
     #[serde(skip)]
     pub(crate) leader_silence: Option<LeaderSilence>,
@@ -63,12 +67,13 @@ pub struct SiteReport {
     pub may_give_up_peer: bool,
 }
 
-/// The writes that a cluster gave up when it rejoined, and that nobody has replayed or discarded.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct SetAsideWrites {
-    pub pending: u64,
-    /// When the oldest file with such a write was saved, in epoch milliseconds.
-    pub first_saved_millis: i64,
+/// The part of a running switchover that one cluster does.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SwitchoverHalf {
+    /// Whether this is the cluster that is to lead. The roles do not tell that while neither takes writes.
+    pub(crate) is_target: bool,
+    /// What its present step waits for.
+    pub(crate) detail: String,
 }
 
 /// What a report is for.
@@ -120,16 +125,18 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
         data_loss::is_vouched_for(state, group)
     };
     let is_forced = assessment.election.as_ref().is_some_and(|status| status.is_forced);
-    let is_in_switchover = state.operations.running().any(|operation| {
+    let switchover = state.operations.running().find(|operation| {
         operation.scope.group() == Some(&group.name) && matches!(operation.kind, Kind::Switchover | Kind::Failback | Kind::Handover)
     });
 
     SiteReport {
-        is_in_switchover,
+        switchover: switchover
+            .map(|operation| SwitchoverHalf { is_target: operation.kind != Kind::Handover, detail: operation.detail.clone() }),
+        reports_failed_rejoin: state.feature_level >= feature_level::REPLACED_LEADERS,
         copied_percent: copied_percent(state, group, seen),
         is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),
         holds_lease: assessment.leadership == Leadership::Leading && state.has_automatic_failover(group) && !is_forced,
-        set_aside: None,
+        set_aside_writes: 0,
         leader_silence: problems::leader_silence(group, seen, &assessment),
         may_give_up_peer: seen.may_give_up_peer(),
         role: match assessment.leadership {
@@ -180,11 +187,14 @@ impl SiteReport {
     }
 
     /// Adds the note about writes that this cluster has set aside.
-    pub fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, set_aside: SetAsideWrites) {
-        self.set_aside = Some(set_aside);
+    pub fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
+        if pending == 0 {
+            return;
+        }
+        self.set_aside_writes = pending;
         let here = ClusterLabels::new(state, &group.peer).here;
         let mut list = ProblemList::new(&here);
-        let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(set_aside.pending, "lost write"));
+        let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(pending, "lost write"));
         list.add(Note, ProblemKind::LostWrites, &message, "Look at them, then replay them into the leader or discard them.");
         list.command(&here, "dr lost-writes", None);
         self.problems.extend(list.found);

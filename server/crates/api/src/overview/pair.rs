@@ -3,7 +3,7 @@
 use super::API;
 use crate::client::{Client, decode};
 use crate::problem::ProblemKind;
-use crate::protection::{Phase, ProtectionStatus};
+use crate::protection::{LeaderChange, Phase, ProtectionStatus};
 use crate::replication::{ReplicationState, StatusJson};
 use tandem_common::Result;
 
@@ -42,9 +42,10 @@ impl ProtectionStatus {
             && (self.phase == Some(Phase::SwitchingOver) || self.leader.takes_writes == Some(true))
     }
 
-    /// Whether the writes that the answering cluster has set aside were never acknowledged, so that none of them is lost.
-    pub fn has_only_unacknowledged_writes(&self) -> bool {
-        self.problems.iter().any(|problem| problem.kind == ProblemKind::UnacknowledgedWrites && problem.cluster == self.answered_by)
+    /// Returns the last promotion of the other cluster than `former`, if it is proven to have kept every acknowledged write. Writes that
+    /// `former` has set aside are then not called lost.
+    pub fn lossless_succession(&self, former: &str) -> Option<&LeaderChange> {
+        self.events.iter().find(|event| event.leader != former).filter(|event| event.lossless)
     }
 
     /// Whether this is the name of the pair's group.

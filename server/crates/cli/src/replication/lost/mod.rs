@@ -104,9 +104,7 @@ impl Lost {
         let listing: LostListJson = call_new(api, "GET", &path_of(None), None).await?;
         let pending_of = |index: &str| listing.indices.iter().find(|one| one.index == index).map_or(0, |one| one.pending);
         match self.verb.as_ref().unwrap_or(&Verb::List) {
-            Verb::List => {
-                Ok(finish(output, &listing, &listing.failures, pages::listing(api, &listing, are_unacknowledged(api, &listing).await)))
-            }
+            Verb::List => Ok(finish(output, &listing, &listing.failures, pages::listing(api, &listing, was_lossless(api, &listing).await))),
             Verb::Definitions => {
                 output.print(&listing, &pages::definitions(api, &listing.definitions));
                 Ok(ExitCode::SUCCESS)
@@ -209,10 +207,10 @@ impl Replay {
     }
 }
 
-/// Whether the status proves that no client was told of the pending writes. Without a status they count as lost.
-async fn are_unacknowledged(api: &Api, listing: &LostListJson) -> bool {
+/// Whether writes are pending after a promotion that kept every acknowledged one. Without a status they count as lost.
+async fn was_lossless(api: &Api, listing: &LostListJson) -> bool {
     listing.indices.iter().any(|one| one.pending > 0)
-        && matches!(ProtectionStatus::fetch(api).await, Ok(Some(status)) if status.has_only_unacknowledged_writes())
+        && matches!(ProtectionStatus::fetch(api).await, Ok(Some(status)) if status.lossless_succession(&status.answered_by).is_some())
 }
 
 /// Adds the command that shows the lost writes of a cluster, if any wait for a person.
@@ -224,7 +222,7 @@ pub(super) async fn add_reminder(api: &Api, page: &mut Page) {
     let writes: u64 = listing.indices.iter().map(|one| one.pending).sum();
     let definitions = listing.definitions.len() as u64;
     if writes + definitions > 0 {
-        let writes = counted(writes, if are_unacknowledged(api, &listing).await { "unacknowledged write" } else { "lost write" });
+        let writes = counted(writes, if was_lossless(api, &listing).await { "set-aside write" } else { "lost write" });
         let definitions = counted(definitions, "definition");
         page.toned(Tone::Warning, &format!("{writes} and {definitions} can be brought back: {}", api.command("dr lost-writes")));
     }

@@ -12,7 +12,7 @@ use tandem_api::replication::{
 /// The most characters of a document that are printed. `--json` has all.
 const SOURCE_CHARS_MAX: usize = 2_000;
 
-pub(super) fn listing(api: &Api, listing: &LostListJson, are_unacknowledged: bool) -> Page {
+pub(super) fn listing(api: &Api, listing: &LostListJson, was_lossless: bool) -> Page {
     let LostListJson { indices, definitions, .. } = listing;
     let mut page = Page::default();
     let row = |one: &LostIndexJson| {
@@ -23,8 +23,8 @@ pub(super) fn listing(api: &Api, listing: &LostListJson, are_unacknowledged: boo
     };
     page.table(&["INDEX", ">PENDING", ">REPLAYED", ">DISCARDED", ">DAMAGED", "SAVED"], &indices.iter().map(row).collect::<Vec<_>>());
     page.gap();
-    if are_unacknowledged {
-        page.line("The failover kept every acknowledged write. The clients of these got an error or no answer.");
+    if was_lossless {
+        page.line(tandem_api::text::AFTER_LOSSLESS_PROMOTION);
     }
     if let Some(first) = indices.iter().find(|one| one.pending > 0) {
         page.line(&format!("To see them: {}", api.command(&format!("dr lost-writes show {}", quoted(&first.index)))));

@@ -18,7 +18,7 @@ use tandem_common::{Action, Context, Error, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_protection::observations::Observed;
 use tandem_protection::pair::{self, PeerAnswer, Reader, Reports};
-use tandem_protection::site::{self, ReportPurpose, SetAsideWrites, SiteReport};
+use tandem_protection::site::{self, ReportPurpose, SiteReport};
 use tandem_security::access;
 use tandem_state::groups::{Group, Peer};
 
@@ -128,21 +128,17 @@ async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpos
     let mut report = site::report(&state, state.group(&group.name)?, &seen, archive);
     report.add_faulty_disks(&state, group, services.cluster.faulty_disks().into_values());
     report.add_full_disks(&state, group, &nodes);
-    if let Some(set_aside) = lost_writes {
-        report.add_lost_writes(&state, group, set_aside);
-    }
+    report.add_lost_writes(&state, group, lost_writes.unwrap_or(0));
     Ok(report)
 }
 
 /// Counting reads their files, and only gives a note. So the metrics skip it, and a request does not wait long.
-async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose: ReportPurpose) -> Option<SetAsideWrites> {
+async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose: ReportPurpose) -> Option<u64> {
     if purpose == ReportPurpose::Metrics {
         return None;
     }
     let listing = clock::timeout(LOST_WRITES_TIMEOUT, crate::recovery::lost_writes::list(services, context)).await?.ok()?;
-    let pending = || listing.indices.values().filter(|index| index.counts.pending > 0);
-    let first_saved_millis = pending().filter_map(|index| index.first_pending_millis).min()?;
-    Some(SetAsideWrites { pending: pending().map(|index| index.counts.pending).sum(), first_saved_millis })
+    Some(listing.indices.values().map(|index| index.counts.pending).sum())
 }
 
 #[tandem_common::boxed]

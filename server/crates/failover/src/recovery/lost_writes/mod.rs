@@ -62,8 +62,6 @@ pub struct LostIndex {
     pub is_rolled_back: bool,
     /// When the newest file was written, in epoch milliseconds.
     pub saved_at_millis: i64,
-    /// When the oldest file with a pending write was.
-    pub first_pending_millis: Option<i64>,
     /// The name of the node, the name of the file and its size, for each file.
     pub files: Vec<(String, String, u64)>,
 }
@@ -148,8 +146,7 @@ async fn files_of(nodes: &mut Nodes<'_>, index: &str) -> Result<Vec<FileSummary>
 }
 
 async fn summarize(nodes: &mut Nodes<'_>, index: &str, files: &[FileSummary]) -> LostIndex {
-    let first_pending_millis = files.iter().filter(|file| file.counts.pending > 0).map(|file| file.saved_at_millis).min();
-    let mut summary = LostIndex { first_pending_millis, ..LostIndex::default() };
+    let mut summary = LostIndex::default();
     let mut copies_differ = false;
     let mut digests: BTreeMap<(u32, Branch), u64> = BTreeMap::new();
     for file in files {
