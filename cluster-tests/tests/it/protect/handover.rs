@@ -111,3 +111,19 @@ fn a_leader_hands_over_before_it_exits_except_during_maintenance() {
     clusters.west.stop_in_order();
     assert!(clusters.west.log().contains("the leader shuts down without a handover"));
 }
+
+#[test]
+fn a_strict_pair_acknowledges_no_write_alone_after_a_switchover() {
+    let clusters = Clusters::start(|_| {});
+    Operator::protecting(&clusters, "--without-standby stop");
+    let Clusters { east, west, .. } = &clusters;
+    std::thread::scope(|scope| {
+        let switchover = scope.spawn(|| crate::cli::at(east, "dr switchover --to west --yes").ends_with(0));
+        let request = tandem_cluster_tests::client::json_request("POST", "/orders/_doc", Some(&json!({})));
+        while !switchover.is_finished() {
+            let response = west.client().send(&request).unwrap();
+            assert!(!response.header("warning").unwrap_or_default().contains("acknowledged without"), "{:?}", response.headers);
+        }
+    });
+    write(west, 201, "/orders/_doc/2");
+}

@@ -1,6 +1,7 @@
 //! Delays the response to a write until follower clusters confirm it. Only the response waits: the write is sequenced, committed and
 //! visible first.
 
+use super::after_switchover;
 use crate::Services;
 use std::sync::Arc;
 use std::time::Duration;
@@ -81,6 +82,10 @@ impl<'a> FollowerWait<'a> {
         let unwritten = |reason: String| Error::NothingWritten { reason };
         let poll = |view: &WaitView<'_>| -> Result<WaitStep> {
             self.services.cluster.check_still_holds_lead(&view.index.name)?;
+
+            if let Some(group) = after_switchover::holding_group(view.state, view.index, clock::wall_millis()) {
+                return Ok(WaitStep::Waits(group.peer.name.clone()));
+            }
 
             // A write is not refused for a follower that allows a fallback to asynchronous replication.
             let may_fall_back = |key: &str| view.state.alone_after(view.index, key).is_some();
