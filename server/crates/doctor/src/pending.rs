@@ -37,6 +37,12 @@ fn operations(facts: &Facts, report: &mut Report) {
         let (severity, effect) = if is_fence { (Problem, "writes are stopped by the") } else { (Warning, "there is a running") };
         let waits = step.detail.as_deref().unwrap_or(&step.description);
         report.add(severity, "operation_running", format!("{effect} {} with {}: {waits}", operation.r#type, operation.peer.cluster_name));
+
+        let may_have_promoted = step.name == if operation.r#type == OperationKind::Handover { StepName::Follow } else { StepName::Promote };
+        if may_have_promoted {
+            report.advise("It goes on by itself, and can no longer be cancelled safely.");
+            continue;
+        }
         report.advise("It goes on by itself. If the other cluster is lost, cancel it:");
         report.command(&format!("replication operations {} --cancel", quoted(id)));
     }

@@ -4,7 +4,7 @@ use super::Severity::Warning;
 use super::{Facts, Report};
 use tandem_api::overview::ReadinessSubject;
 use tandem_api::problem::ProblemKind;
-use tandem_api::protection::ProtectionState;
+use tandem_api::protection::{PAIR_GROUP, ProtectionState};
 use tandem_api::replication::{ProblemJson, ReadinessJson};
 use tandem_api::text::listed;
 
@@ -51,7 +51,7 @@ fn problems<'a>(subject: &ReadinessSubject<'a>) -> impl Iterator<Item = &'a Prob
 }
 
 fn missing(facts: &Facts, subject: &ReadinessSubject<'_>, report: &mut Report) {
-    let scope = subject.group_name().map(|name| format!(" of the group {name}")).unwrap_or_default();
+    let scope = subject.group_name().filter(|name| *name != PAIR_GROUP).map(|name| format!(" of the group {name}")).unwrap_or_default();
     if let Some(known) = subject.describe_last_known() {
         // A leader whose indices are all in groups has nothing to add to those.
         if subject.group.is_some() || !subject.findings.will_be_missing.is_empty() {

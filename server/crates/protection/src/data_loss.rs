@@ -112,7 +112,7 @@ pub(crate) fn on_leader(state: &ClusterState, group: &Group, leadership: Leaders
     let peer = &group.peer.name;
     let members = state.members_of(group);
     if leadership != Leadership::Leading {
-        unknown(&format!("{} neither leads nor follows", state.cluster_name))
+        unknown(&format!("{} takes no writes, and does not know what {peer} has", state.cluster_name))
     } else if !group.options.synchronous {
         unknown(&format!("only {peer} knows how far behind it is"))
     } else if !is_vouched_for(state, group) {

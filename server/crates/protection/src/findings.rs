@@ -72,7 +72,7 @@ pub(crate) fn for_group(
     let mut findings = Findings::new(&group.rule.leader_alias, &survey, replicas, seen, &|_| true);
     findings.cluster_name.clone_from(&group.peer.name);
     if group.is_paused() {
-        findings.add(ProblemKind::NotFollowed, format!("the group is paused: {}", group.reason));
+        findings.add(ProblemKind::NotFollowed, format!("replication is paused: {}", group.reason));
     }
 
     let needed = Needed::by(state, group);

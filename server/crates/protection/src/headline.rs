@@ -8,7 +8,7 @@ use tandem_api::problem::{Problem, ProblemKind, Severity, Subject};
 use tandem_api::protection::{LeaderChange, LeaderChangeKind, LossExtent, Phase, ProtectionState, ProtectionStatus};
 use tandem_api::text::counted;
 
-/// After this time, a standby that is away or copying is no longer told as the aftermath of a leader change.
+/// After this time, a standby that copies is no longer told as the aftermath of a leader change.
 const AFTERMATH_MILLIS: i64 = 3_600_000;
 
 /// What the headline needs besides the status.
@@ -49,6 +49,8 @@ fn steady(status: &ProtectionStatus) -> String {
         ProtectionState::Protected => format!("Protected: {leader} takes the writes, and {standby} follows asynchronously"),
         ProtectionState::Degraded => format!("Degraded: {reason}"),
         ProtectionState::Unknown => format!("Unknown: {reason}"),
+        // A witness has nothing to protect.
+        ProtectionState::Unprotected if worst.is_some_and(|problem| problem.severity == Severity::Note) => reason.to_owned(),
         ProtectionState::Unprotected if status.leader.takes_writes == Some(false) && !tells_of_writes => {
             format!("Unprotected: writes are refused; {reason}")
         }
@@ -146,11 +148,10 @@ impl<'a> Story<'a> {
             return Some((Phase::StandbyDown, format!("{leader} refuses writes. Its standby {standby} is down or cut off{witness}.")));
         }
 
-        Some(match self.recent_change() {
-            Some(change) => (Phase::FailedOver, format!("{} {standby} is down or cut off.", self.took_over(change))),
-            None => {
-                (Phase::StandbyDown, format!("{leader} takes writes. Its standby {standby} is down or cut off, and does not get them."))
-            }
+        let awaits_rejoin = self.background.leader.is_some_and(|report| report.awaits_rejoin);
+        Some(match self.newest_change() {
+            Some(change) if awaits_rejoin => (Phase::FailedOver, format!("{} {standby} is down or cut off.", self.took_over(change))),
+            _ => (Phase::StandbyDown, format!("{leader} takes writes. Its standby {standby} is down or cut off, and does not get them.")),
         })
     }
 
@@ -184,7 +185,9 @@ impl<'a> Story<'a> {
         let Self { leader, standby, .. } = *self;
         let report = self.background.standby.filter(|report| report.role == SiteRole::Standby)?;
         let worst = self.status.problems.first()?;
-        if !matches!(worst.kind, ProblemKind::Copying | ProblemKind::SynchronousJoining) || self.status.leader.takes_writes != Some(true) {
+        if !matches!(worst.kind, ProblemKind::Copying | ProblemKind::SynchronousJoining | ProblemKind::SynchronousAlone)
+            || self.status.leader.takes_writes != Some(true)
+        {
             return None;
         }
 
@@ -193,6 +196,8 @@ impl<'a> Story<'a> {
             "The copy was interrupted, and is tried again.".to_owned()
         } else if worst.kind == ProblemKind::Copying && report.copied_percent.is_none() {
             format!("No copy has begun; if this stays, run `tandem doctor` at {standby}.")
+        } else if worst.kind == ProblemKind::SynchronousAlone {
+            format!("If this stays, run `tandem doctor` at {standby}.")
         } else {
             self.to_do()
         };

@@ -78,15 +78,14 @@ pub fn without_pair(state: &ClusterState, archive: ArchiveReport, reader: Reader
         }
         None => "Start a second cluster in another region, and pair the two with `tandem protect`.".to_owned(),
     };
-    list.add(Critical, ProblemKind::NoStandby, &message, &advice);
+    let is_mere_witness = witnessed.is_some() && state.indices.is_empty();
+    list.add(if is_mere_witness { Note } else { Critical }, ProblemKind::NoStandby, &message, &advice);
     crate::site::add_unfinished_removal(&mut list, state);
     list.found.extend(archive.problems);
 
     let data_loss = match archive.summary.as_ref().and_then(|archive| archive.restorable_to.as_ref()) {
         Some(time) => data_loss::unknown(&format!("there is no standby, and the archive restores the state of {time}")),
-        None if witnessed.is_some() && state.indices.is_empty() => {
-            data_loss::unknown("a witness has no data, and knows nothing of the pair's")
-        }
+        None if is_mere_witness => data_loss::unknown("a witness has no data, and knows nothing of the pair's"),
         None => data_loss::all("there is no standby; only what snapshots or other followers hold would remain"),
     };
 
@@ -350,7 +349,7 @@ fn add_unreachable(list: &mut ProblemList<'_>, state: &ClusterState, group: &Gro
         });
     }
     if own.may_give_up_peer {
-        advice.push_str(" If it is lost for good, replace it with `tandem protect`.");
+        advice = format!("{advice} If it is lost for good, start an empty cluster, and replace it with `tandem protect {here} NEW`.");
     }
     list.add(Critical, ProblemKind::StandbyUnreachable, &format!("{here} does not reach its standby {other}: {error}"), &advice);
 }

@@ -125,7 +125,10 @@ pub(crate) fn leader_silence(group: &Group, seen: &Observations<'_>, assessment:
         record.is_automatic() && matches!(report.voters.get(&record.terms.witness.uuid), Some(Some(_)))
     });
 
-    Some(if error.class() == ErrorClass::Forbidden {
+    Some(if assessment.leadership == Leadership::TakingOver {
+        // It has won the election, and follows only until its promotion is committed.
+        LeaderSilence::FailsOverByItself
+    } else if error.class() == ErrorClass::Forbidden {
         LeaderSilence::Refuses
     } else if seen.lease.is_cut_off_from_holder {
         LeaderSilence::StillLeads
@@ -194,13 +197,18 @@ impl Finder<'_> {
             }
             Leadership::NoQuorum => {
                 let message = format!("{here} takes no writes{to_group}, because neither {peer} nor the witness renews its lease");
-                let mut advice = format!("Bring back {peer} or the witness. {peer} may lead by now.");
-                if group.name == PAIR_GROUP && self.seen.may_give_up_peer() {
-                    advice.push_str(" If you are certain that it does not, `tandem dr lead-alone` shows how to take writes without both.");
+                let mut advice =
+                    format!("After a start this ends within seconds. Otherwise bring back {peer} or the witness. {peer} may lead by now.");
+                let may_lead_alone = group.name == PAIR_GROUP && self.seen.may_give_up_peer();
+                if may_lead_alone {
+                    advice = format!("{advice} If you are certain that it does not, {here} can take writes without both.");
                 } else if group.name == PAIR_GROUP {
                     advice = format!("{advice} {LATER_ADVICE}");
                 }
                 self.list.add(Critical, ProblemKind::LeadLost, &message, &advice);
+                if may_lead_alone {
+                    self.list.command(here, "dr lead-alone", Some(&format!("If {peer} leads after all, both clusters take writes.")));
+                }
             }
             Leadership::Deposed => self.deposed(),
         }

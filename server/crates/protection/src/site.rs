@@ -45,6 +45,9 @@ pub struct SiteReport {
     pub(crate) events: Vec<LeaderChange>,
     #[serde(default)]
     pub(crate) switchover: Option<SwitchoverHalf>,
+    /// Whether the other cluster has not followed since this one took over from it.
+    #[serde(default)]
+    pub(crate) awaits_rejoin: bool,
     /// Whether it would report a rejoin that keeps failing, as release 0.12 does not.
     #[serde(default)]
     pub(crate) reports_failed_rejoin: bool,
@@ -132,6 +135,10 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
     SiteReport {
         switchover: switchover
             .map(|operation| SwitchoverHalf { is_target: operation.kind != Kind::Handover, detail: operation.detail.clone() }),
+        awaits_rejoin: state
+            .promotions
+            .splits_with(&group.peer)
+            .any(|(_, split)| split.is_promoted_here && split.group() == Some(&group.name) && !split.has_ended(state)),
         reports_failed_rejoin: state.feature_level >= feature_level::REPLACED_LEADERS,
         copied_percent: copied_percent(state, group, seen),
         is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),

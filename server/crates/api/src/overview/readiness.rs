@@ -1,5 +1,6 @@
 //! The response of `_readiness` in words.
 
+use crate::protection::PAIR_GROUP;
 use crate::replication::{FindingsJson, GroupReadinessJson, ProblemJson, ReadinessJson, StandbyReadinessJson};
 use crate::text::listed;
 
@@ -66,12 +67,11 @@ impl StandbyReadinessJson {
     /// Says why the standby is not ready, if it is not.
     pub fn describe_not_ready(&self) -> Option<String> {
         let Self { group, cluster_name, .. } = self;
+        let subject = if group == PAIR_GROUP { "the data".to_owned() } else { format!("the group {group}") };
         if let Some(why) = &self.not_asked {
-            return Some(format!(
-                "the group {group} is unprotected as far as this cluster can tell: {cluster_name} could not be asked: {why}"
-            ));
+            return Some(format!("{subject} is unprotected as far as this cluster can tell: {cluster_name} could not be asked: {why}"));
         }
-        (!self.ready).then(|| format!("{cluster_name} is not ready to take over the group {group}, and says: {}", reasons(&self.problems)))
+        (!self.ready).then(|| format!("{cluster_name} is not ready to take over {subject}, and says: {}", reasons(&self.problems)))
     }
 
     /// Names the indices that exist only in the standby.

@@ -51,7 +51,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
         }
         if candidacy.record().terms.rejoin && candidacy.record().is_automatic() && !is_followed {
             let failure = election::status(services, context, name).await.and_then(|status| status.report.failure);
-            return Ok(Attempt::Waiting(failure.unwrap_or_else(|| "the group follows by itself".into())));
+            return Ok(Attempt::Waiting(failure.unwrap_or_else(|| "this cluster follows by itself".into())));
         }
     }
 

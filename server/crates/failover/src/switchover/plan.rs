@@ -135,7 +135,7 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
         let dropped = format!("Writes of {here} that never reached {there} are dropped, and kept for `tandem dr lost-writes`.");
         warnings.push(("dropped_writes", dropped));
         if operation.scope.group().is_some() {
-            warnings.push(("retired_indices", format!("Indices of the group that {there} does not have are retired.")));
+            warnings.push(("retired_indices", format!("Replicated indices that {there} does not have are retired.")));
         }
     }
 

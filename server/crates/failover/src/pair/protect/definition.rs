@@ -55,7 +55,7 @@ impl Change {
         let own = state.groups.get(GROUP);
         let before = own.map_or_else(whole_cluster, |own| Group::clone(own));
         if before.is_paused() {
-            share.obstacles.push(format!("The group is paused. At {here}: tandem replication resume --group {GROUP}"));
+            share.obstacles.push(format!("Replication is paused. At {here}: tandem replication resume --all"));
         }
 
         let mut options = protecting(before.options.clone());
@@ -86,7 +86,7 @@ impl Change {
             Some(limit) => format!("Without {here}, writes continue after {}", format_time(limit)),
             None => format!("Without {here}, writes stop"),
         };
-        share.steps.push(format!("{here} follows all of {leader} as the group {GROUP}, and forwards writes. {waiting}."));
+        share.steps.push(format!("{here} follows all of {leader}, and forwards writes. {waiting}."));
         if own.is_some() && options.refuse_stale_reads && !before.options.refuse_stale_reads {
             share.steps.push("A cluster that is out of sync forwards reads to the leader, or answers them with 503.".to_owned());
         }

@@ -1,7 +1,7 @@
 //! The clusters of a request: which of them leads, and what blocks them from forming a pair. All of it is pure.
 
 use super::introduction::Standing;
-use super::{GROUP, Introduction, Role};
+use super::{Introduction, Role};
 use serde::Deserialize;
 use tandem_common::{Error, Result};
 use tandem_state::groups::GroupOptions;
@@ -135,7 +135,7 @@ impl Request {
                 let (new, old) = if own.promotions > other.promotions { (leader, standby) } else { (standby, leader) };
                 format!("{new} has taken over, and {old} does not follow it yet. At {old}: tandem dr rejoin")
             }
-            (_, Some(_)) => format!("{standby} leads the group {GROUP}, so it cannot become a standby; name it first."),
+            (_, Some(_)) => format!("{standby} is the leader of a pair, so it cannot become a standby; name it first."),
             (_, None) if self.leader.facts.indices == 0 && self.standby.facts.indices > 0 => {
                 format!("{standby} has indices and {leader} has none. Name the cluster with the data first, or delete those indices.")
             }
