@@ -66,7 +66,7 @@ fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
 
 #[test]
 #[ignore = "ci"]
-fn a_named_standby_with_a_witness_restores_what_it_does_not_follow() {
+fn a_named_standby_with_a_witness_restores_only_under_names_that_the_pair_leaves_out() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
@@ -75,8 +75,9 @@ fn a_named_standby_with_a_witness_restores_what_it_does_not_follow() {
     tandem("snapshot create vault monday --context east").ends_with(0);
     eventually(LIMIT, "the standby has the repository", || tandem("snapshot list vault --context west").printed.contains("monday"));
 
-    tandem("snapshot restore vault monday --prefix old- --yes --context west").ends_with(0);
-    clusters.west.must(200, "GET", "/old-orders/_doc/1", None);
+    tandem("snapshot restore vault monday --prefix .old- --yes --context west").ends_with(0);
+    clusters.west.must(200, "GET", "/.old-orders/_doc/1", None);
+    tandem("snapshot restore vault monday --prefix old- --yes --context west").ends_with(1).says(&["old- --yes --context east"]);
     tandem("snapshot restore vault monday --yes --context west").ends_with(1).says(&["monday --yes --context east"]);
 }
 

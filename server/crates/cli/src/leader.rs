@@ -27,12 +27,13 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 pub(crate) enum RunsAt<'a> {
     /// The one that it reaches.
     Either,
-    /// The same, but a standby that the user has not named says that it runs it.
-    EitherWithNotice,
     /// Only the leader.
     Leader,
-    /// The leader, or a standby that the user has named, and that follows no index of these names.
+    /// The leader, or a standby that the user has named, and that follows no index of these names. One with a witness takes no name that
+    /// the pair protects.
     RestorerOf(&'a str),
+    /// The same for a restore under these new names, which also stays at a standby that the user has not named.
+    RestorerAs(&'a str),
     /// The leader, unless these indices are the standby's own, as those of a drill are.
     OwnerOf(&'a str),
     /// The same, or a standby that forwards writes.
@@ -68,7 +69,7 @@ pub(crate) async fn target_unless_named(given: &Target) -> Result<Target> {
 /// # Errors
 /// The target is such a standby, and the user has named it, the leader has no context, or not exactly one cluster leads.
 pub(crate) async fn target(given: &Target, runs_at: RunsAt<'_>) -> Result<Target> {
-    if runs_at == RunsAt::Either || (runs_at == RunsAt::EitherWithNotice && given.is_explicit()) {
+    if runs_at == RunsAt::Either {
         return Ok(given.clone());
     }
     let api = given.api()?.within(STATUS_TIMEOUT);
@@ -86,17 +87,17 @@ pub(crate) async fn target(given: &Target, runs_at: RunsAt<'_>) -> Result<Target
 
     let here = &status.answered_by;
     let leader = &status.leader.name;
-    if runs_at == RunsAt::EitherWithNotice {
-        if here != leader {
-            complain(&format!("this runs at the standby {here}; to run it at the leader {leader}, name that with --context"));
-        }
-        return Ok(given.clone());
-    }
     let is_split = status.state == ProtectionState::SplitBrain;
     if is_split && !given.is_explicit() {
         return refuse(format!("two clusters lead. Name one with --context, or see: {}", api.command("dr status")));
     }
-    if here == leader || is_split || Box::pin(standby_can_run(runs_at, given, &api)).await {
+    if here == leader || is_split {
+        return Ok(given.clone());
+    }
+    if Box::pin(standby_can_run(runs_at, given, &api, &status)).await {
+        if matches!(runs_at, RunsAt::RestorerAs(_)) && !given.is_explicit() {
+            complain(&format!("this runs at the standby {here}; to run it at the leader {leader}, name that with --context"));
+        }
         return Ok(given.clone());
     }
     if status.leader.takes_writes != Some(true) {
@@ -150,19 +151,25 @@ fn find_for_user(uuid: &str, access: &Access) -> Option<String> {
 }
 
 /// What the standby will not tell counts as a yes, so that the command gets its own answer.
-async fn standby_can_run(runs_at: RunsAt<'_>, given: &Target, api: &Api) -> bool {
+async fn standby_can_run(runs_at: RunsAt<'_>, given: &Target, api: &Api, status: &ProtectionStatus) -> bool {
     let indices = match runs_at {
-        RunsAt::Either | RunsAt::EitherWithNotice => return true,
+        RunsAt::Either => return true,
         RunsAt::Leader => return false,
         RunsAt::RestorerOf(_) if !given.is_explicit() => return false,
-        RunsAt::RestorerOf(indices) | RunsAt::OwnerOf(indices) | RunsAt::WriterOf(indices) => indices,
+        RunsAt::RestorerAs(_) if status.witness.is_none() => return true,
+        RunsAt::RestorerOf(indices) | RunsAt::RestorerAs(indices) | RunsAt::OwnerOf(indices) | RunsAt::WriterOf(indices) => indices,
     };
     let Ok(group) = api.read::<GroupJson>(&format!("{API}/_group/{PAIR_GROUP}")).await else { return true };
     if matches!(runs_at, RunsAt::WriterOf(_)) && group.definition.forward_writes {
         return true;
     }
-    if matches!(runs_at, RunsAt::RestorerOf(_)) {
+    if matches!(runs_at, RunsAt::RestorerOf(_) | RunsAt::RestorerAs(_)) {
         let (excluded, included): (Vec<&str>, Vec<&str>) = indices.split(',').partition(|part| part.starts_with('-'));
+        if status.witness.is_some() {
+            let exclusions = group.definition.rule.filters.map(|filters| filters.exclude_index).unwrap_or_default();
+            let is_left_out = |name: &str| exclusions.iter().any(|exclusion| pattern::matches(exclusion, name));
+            return included.iter().all(|name| is_left_out(name) || (name.starts_with('.') && !name.starts_with(".ds-")));
+        }
         let is_named = |name: &str| {
             included.iter().any(|part| pattern::matches(part, name)) && !excluded.iter().any(|part| pattern::matches(&part[1..], name))
         };

@@ -135,13 +135,15 @@ impl Restore {
     /// Returns the API of the cluster that is to run it.
     pub(super) async fn api(&self, target: &Target) -> Result<Api> {
         let indices = self.indices.join(",");
+        // What a regular expression makes of a pattern is not known before the plan.
+        let new_names = self.prefix.as_ref().map_or_else(|| "*".to_owned(), |prefix| format!("{prefix}*"));
         // A standby can register no repository.
         let runs_at = if self.deleted_documents || !Box::pin(self.source.is_registered(&target.api()?)).await {
             RunsAt::Leader
         } else if self.indices.is_empty() || !self.definitions.is_empty() {
             RunsAt::Leader.for_restore(target, self.consent.dry_run)
         } else if self.prefix.is_some() || !self.rename.is_empty() {
-            RunsAt::EitherWithNotice
+            RunsAt::RestorerAs(&new_names).for_restore(target, self.consent.dry_run)
         } else {
             RunsAt::RestorerOf(&indices).for_restore(target, self.consent.dry_run)
         };

@@ -58,16 +58,16 @@ impl Restore {
         if self.global_state {
             return leader::api(target, RunsAt::Leader.for_restore(target, self.consent.dry_run)).await;
         }
-        if self.prefix.is_some() || !self.rename.is_empty() {
-            return leader::api(target, RunsAt::EitherWithNotice).await;
-        }
-        // Only a named standby may keep the command, so only then do the names matter.
+        // Without a new name, only a named standby may keep the command, so only then do the names matter.
+        let is_renamed = self.rule().is_some();
         let mut names = Vec::new();
-        if target.is_explicit() {
+        if is_renamed || target.is_explicit() {
             let found = target.api()?.get(&path_of(&self.repository, &self.snapshot)).await?;
             names.extend(self.targets(&texts(&found["snapshots"][0]["indices"]))?.into_iter().map(|(_, name)| name));
         }
-        leader::api(target, RunsAt::RestorerOf(&names.join(",")).for_restore(target, self.consent.dry_run)).await
+        let names = names.join(",");
+        let runs_at = if is_renamed { RunsAt::RestorerAs(&names) } else { RunsAt::RestorerOf(&names) };
+        leader::api(target, runs_at.for_restore(target, self.consent.dry_run)).await
     }
 
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
