@@ -62,7 +62,7 @@ fn assert_true_and_harmless(samples: &[Value]) {
             "leader_down" | "standby_down" => &["is down or cut off"],
             "partitioned" => &["is cut off"],
             "leader_changing" => &["while the leader changes"],
-            "switching_over" => &["Switchover: east is taking over from west"],
+            "switching_over" => &["Switchover: east is taking over from west", "Switchover: east has taken over"],
             "failed_over" => &["took over", "has taken over"],
             "rejoining" => &["is rejoining", "rejoins when"],
             "catching_up" => &["is catching up"],

@@ -5,7 +5,7 @@ use tandem_common::units;
 
 /// What is known of the writes that a former leader has set aside. Its files do not say which event left each behind.
 pub const AFTER_LOSSLESS_PROMOTION: &str = "The last failover kept every acknowledged write, so those that it left behind were never \
-    acknowledged. A forced leader or a later resync may have added others.";
+    acknowledged. An older failover, a forced leader or a resync may have added others.";
 
 /// The maximum number of names shown in a list.
 const LISTED_MAX: usize = 5;

@@ -7,7 +7,7 @@ use tandem_api::text::{counted, listed, quoted};
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     let Some(lost) = &facts.lost_writes else { return };
-    let was_lossless = facts.replication.pair.as_ref().is_some_and(|pair| pair.lossless_succession(&pair.answered_by).is_some());
+    let was_lossless = facts.replication.pair.as_ref().is_some_and(|pair| pair.was_succeeded_losslessly(&pair.answered_by));
     let noun = if was_lossless { "set-aside write" } else { "lost write" };
     for &LostIndexJson { ref index, pending, unreadable_lines: unreadable, .. } in &lost.indices {
         if pending > 0 {

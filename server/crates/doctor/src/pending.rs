@@ -38,9 +38,13 @@ fn operations(facts: &Facts, report: &mut Report) {
         let waits = step.detail.as_deref().unwrap_or(&step.description);
         report.add(severity, "operation_running", format!("{effect} {} with {}: {waits}", operation.r#type, operation.peer.cluster_name));
 
-        let may_have_promoted = step.name == if operation.r#type == OperationKind::Handover { StepName::Follow } else { StepName::Promote };
-        if may_have_promoted {
-            report.advise("It goes on by itself, and can no longer be cancelled safely.");
+        let is_past_promotion = match operation.r#type {
+            OperationKind::Handover => step.name == StepName::Follow,
+            _ => matches!(step.name, StepName::Promote | StepName::Reverse),
+        };
+        if is_past_promotion {
+            report.advise("It goes on by itself. The promotion may have happened, so do not cancel it. If the other cluster is lost, see:");
+            report.command(if facts.replication.pair.is_some() { "dr status" } else { "replication status" });
             continue;
         }
         report.advise("It goes on by itself. If the other cluster is lost, cancel it:");

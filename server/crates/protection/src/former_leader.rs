@@ -60,7 +60,7 @@ pub(crate) fn problems(report: &SiteReport, succession: Succession<'_>) -> Vec<P
 
 /// Rewords the note about the writes that a cluster has set aside, if its successor is proven to have kept every acknowledged one.
 pub(crate) fn explain_set_aside_writes(status: &mut ProtectionStatus, former: &str, report: &SiteReport) {
-    if report.set_aside_writes == 0 || status.lossless_succession(former).is_none() {
+    if report.set_aside_writes == 0 || !status.was_succeeded_losslessly(former) {
         return;
     }
     for problem in status.problems.iter_mut().filter(|problem| problem.kind == ProblemKind::LostWrites && problem.cluster == former) {

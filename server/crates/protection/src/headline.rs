@@ -101,6 +101,11 @@ impl<'a> Story<'a> {
             return Some((Phase::SwitchingOver, format!("Switchover: {new} is taking over from {old}. {pause} {}", self.to_do())));
         }
 
+        if background.leader.is_some_and(|report| report.holds_writes) {
+            let wait = format!("{leader} has taken over, and holds writes until {standby} is in sync.");
+            return Some((Phase::SwitchingOver, format!("Switchover: {wait} {}", self.to_do())));
+        }
+
         let changing = self.problem(&ProblemKind::LeaderChanging)?;
         let is_alone = self.problem(&ProblemKind::StandbyUnreachable).is_some();
         let rest = if is_alone { format!("{standby} is down or cut off.") } else { self.to_do() };
@@ -197,7 +202,7 @@ impl<'a> Story<'a> {
         } else if worst.kind == ProblemKind::Copying && report.copied_percent.is_none() {
             format!("No copy has begun; if this stays, run `tandem doctor` at {standby}.")
         } else if worst.kind == ProblemKind::SynchronousAlone {
-            format!("If this stays, run `tandem doctor` at {standby}.")
+            format!("Writes are acknowledged without {standby}. If this stays, run `tandem doctor` there.")
         } else {
             self.to_do()
         };

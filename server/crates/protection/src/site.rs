@@ -48,6 +48,9 @@ pub struct SiteReport {
     /// Whether the other cluster has not followed since this one took over from it.
     #[serde(default)]
     pub(crate) awaits_rejoin: bool,
+    /// Whether, after a switchover, it holds writes until the other cluster is in sync.
+    #[serde(default)]
+    pub(crate) holds_writes: bool,
     /// Whether it would report a rejoin that keeps failing, as release 0.12 does not.
     #[serde(default)]
     pub(crate) reports_failed_rejoin: bool,
@@ -139,6 +142,7 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
             .promotions
             .splits_with(&group.peer)
             .any(|(_, split)| split.is_promoted_here && split.group() == Some(&group.name) && !split.has_ended(state)),
+        holds_writes: state.members_of(group).iter().any(|index| state.held_after_switchover(index, seen.now_millis).is_some()),
         reports_failed_rejoin: state.feature_level >= feature_level::REPLACED_LEADERS,
         copied_percent: copied_percent(state, group, seen),
         is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),

@@ -8,6 +8,7 @@
 //! - *How it is tested*: with the commands.
 #![warn(missing_docs)]
 
+mod after_switchover;
 pub mod allocation;
 pub mod alter;
 pub mod alter_queue;

@@ -1,10 +1,11 @@
 //! Delays the response to a write until follower clusters confirm it. Only the response waits: the write is sequenced, committed and
 //! visible first.
 
-use super::after_switchover;
+use super::forward::CLIENT_PATIENCE;
 use crate::Services;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, Result, SeqNo, units};
 use tandem_indices::history::confirmations::{Awaited, Link, ShardFollowers};
@@ -83,7 +84,12 @@ impl<'a> FollowerWait<'a> {
         let poll = |view: &WaitView<'_>| -> Result<WaitStep> {
             self.services.cluster.check_still_holds_lead(&view.index.name)?;
 
-            if let Some(group) = after_switchover::holding_group(view.state, view.index, clock::wall_millis()) {
+            if let Some(group) = view.state.held_after_switchover(view.index, clock::wall_millis()) {
+                // A client that has given up could not learn that nothing was written.
+                let is_impatient = self.context.timeout == DEFAULT_TIMEOUT && !self.context.is_unattended;
+                if is_impatient && clock::now().saturating_duration_since(self.began) >= CLIENT_PATIENCE {
+                    return Err(unwritten(self.disconnected(&group.peer.name)));
+                }
                 return Ok(WaitStep::Waits(group.peer.name.clone()));
             }
 

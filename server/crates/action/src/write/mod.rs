@@ -1,6 +1,5 @@
 //! Writing documents: one path for bulk, single documents and updates.
 
-mod after_switchover;
 pub mod bulk;
 mod chains;
 pub(crate) mod failures;

@@ -3,7 +3,7 @@
 use super::API;
 use crate::client::{Client, decode};
 use crate::problem::ProblemKind;
-use crate::protection::{LeaderChange, Phase, ProtectionStatus};
+use crate::protection::{Phase, ProtectionStatus};
 use crate::replication::{ReplicationState, StatusJson};
 use tandem_common::Result;
 
@@ -42,10 +42,11 @@ impl ProtectionStatus {
             && (self.phase == Some(Phase::SwitchingOver) || self.leader.takes_writes == Some(true))
     }
 
-    /// Returns the last promotion of the other cluster than `former`, if it is proven to have kept every acknowledged write. Writes that
-    /// `former` has set aside are then not called lost.
-    pub fn lossless_succession(&self, former: &str) -> Option<&LeaderChange> {
-        self.events.iter().find(|event| event.leader != former).filter(|event| event.lossless)
+    /// Whether another cluster has taken over from `former`, and each time with every acknowledged write. Writes that `former` has set
+    /// aside are then not called lost.
+    pub fn was_succeeded_losslessly(&self, former: &str) -> bool {
+        let mut successions = self.events.iter().filter(|event| event.leader != former).peekable();
+        successions.peek().is_some() && successions.all(|event| event.lossless)
     }
 
     /// Whether this is the name of the pair's group.

@@ -210,7 +210,7 @@ impl Replay {
 /// Whether writes are pending after a promotion that kept every acknowledged one. Without a status they count as lost.
 async fn was_lossless(api: &Api, listing: &LostListJson) -> bool {
     listing.indices.iter().any(|one| one.pending > 0)
-        && matches!(ProtectionStatus::fetch(api).await, Ok(Some(status)) if status.lossless_succession(&status.answered_by).is_some())
+        && matches!(ProtectionStatus::fetch(api).await, Ok(Some(status)) if status.was_succeeded_losslessly(&status.answered_by))
 }
 
 /// Adds the command that shows the lost writes of a cluster, if any wait for a person.
