@@ -53,7 +53,7 @@ pairTest("both clusters open on the same status, and the other pages agree", asy
     await region(page, "Data loss").getByText("west has every acknowledged write").waitFor();
     await region(page, "Archive").getByText("restorable to").waitFor();
     await checkLooks(page, `status-${cluster}`);
-    await page.getByRole("link", { name: "Groups, rules and connections" }).click();
+    await page.getByRole("link", { name: "Indices and connections" }).click();
     await region(page, "Groups").getByText("2 indices").waitFor();
     await seeHeadline(page, /^Protected: east takes the writes/);
     assert.doesNotMatch(await page.locator("main").innerText(), /No index follows yet|nothing is replicated/);
@@ -113,13 +113,13 @@ pairTest("the leader shows a dead standby, and a removal without it needs each r
   await visit(page, "east");
   await seeHeadline(page, /^Protected/);
   await control.post("/clusters/west/stop");
-  await seeHeadline(page, /^Unprotected/);
+  await seeHeadline(page, /Its standby west is down or cut off/);
   await seeSite(page, "Standby", "unreachable");
   await region(page, "Problems").getByText("Check that west runs").waitFor();
   await checkLooks(page, "status-standby-lost");
   await visit(page, "east", "replication");
   await region(page, "Groups").waitFor();
-  await seeHeadline(page, /^Unprotected/);
+  await seeHeadline(page, /Its standby west is down or cut off/);
 
   await control.post("/nodes/witness/stop");
   await visit(page, "east");
