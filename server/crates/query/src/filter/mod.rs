@@ -9,6 +9,7 @@ mod column;
 mod key;
 mod matcher;
 mod matches;
+mod narrow_range;
 mod phrase;
 mod points;
 mod postings;
@@ -32,6 +33,7 @@ use crate::term_queries::{TermQuery, TermSetQuery};
 use at_least::AtLeast;
 use column::{AmongTexts, InColumn};
 use matcher::{Any, Every, Found, Matcher, Not, Same, scan};
+use narrow_range::TermRange;
 use phrase::VerifiedPhrase;
 use postings::Postings;
 use probed::Probed;
@@ -52,6 +54,10 @@ const LARGE: u32 = 10_000;
 
 /// In a conjunction, a term more than this many times as frequent as the rarest clause is checked against doc values.
 const FREQUENT: u32 = 4;
+
+/// A range of keywords goes through its postings only if they are this rare. They are all read at once, whereas a rare clause beside the
+/// range would let a scan skip most of the column.
+const DOCUMENTS_PER_KEYWORD_POSTING: usize = BLOCK;
 
 /// A non-scoring query.
 pub(crate) enum Filter {
@@ -388,15 +394,7 @@ impl Filter {
                 Some(column) => Ok(points::predicate_matcher(predicate, &column, leaf)),
                 None => same(false),
             },
-            Filter::Texts(path, between) => match leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?) {
-                Some((column, texts)) => {
-                    let bytes =
-                        |bound: &Bound<Term>| bound.as_ref().map(|term| term.value().as_str().unwrap_or_default().as_bytes().to_vec());
-                    let (lower, upper) = texts.dictionary().term_bounds_to_ord(bytes(&between.lower), bytes(&between.upper))?;
-                    Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)))
-                }
-                None => same(false),
-            },
+            Filter::Texts(path, between) => texts_between(path, between, leaf),
             Filter::Addresses(path, bounds) => addresses::matcher(path, *bounds, leaf),
             Filter::Pattern(pattern) => pattern_matcher(pattern, leaf),
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), leaf),
@@ -455,6 +453,17 @@ impl Filter {
         leaf: SegmentContext<'s>,
     ) -> Result<Box<dyn Matcher + 's>> {
         let documents = leaf.segment.max_doc();
+        let first = glob.literal_prefix().as_bytes();
+        // 0xFF never occurs in UTF-8, so `end` sorts after every term with the prefix.
+        let end = [first, &[u8::MAX]].concat();
+        let bounds = (Bound::Included(first), Bound::Excluded(end.as_slice()));
+        let range = TermRange { path, bounds, fits: &|term| glob.fits(term), documents_per_posting: DOCUMENTS_PER_KEYWORD_POSTING };
+        if !first.is_empty()
+            && let Some(matcher) = range.matcher(leaf)?
+        {
+            return Ok(matcher);
+        }
+
         let opened = leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?);
         let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
         let is_multivalued = column.cardinality() == Cardinality::Multivalued;
@@ -466,12 +475,10 @@ impl Filter {
         if is_multivalued {
             return scan_query(&**query, leaf);
         }
+
         let dictionary = texts.dictionary();
-        let first = glob.literal_prefix().as_bytes();
-        // 0xFF never occurs in UTF-8, so `end` sorts after every term with the prefix.
-        let end = [first, &[u8::MAX]].concat();
         if glob.is_prefix() {
-            let (lower, upper) = dictionary.term_bounds_to_ord(Bound::Included(first), Bound::Excluded(end.as_slice()))?;
+            let (lower, upper) = dictionary.term_bounds_to_ord(bounds.0, bounds.1)?;
             return Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)));
         }
         let mut chosen = vec![0_u64; dictionary.num_terms().div_ceil(64)];
@@ -484,6 +491,20 @@ impl Filter {
         }
         Ok(Box::new(AmongTexts::new(column, chosen, documents)))
     }
+}
+
+fn texts_between(path: &str, between: &Between, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
+    let documents = leaf.segment.max_doc();
+    let bounds = (between.lower.as_ref().map(Term::serialized_value_bytes), between.upper.as_ref().map(Term::serialized_value_bytes));
+    let range = TermRange { path, bounds, fits: &|_| true, documents_per_posting: DOCUMENTS_PER_KEYWORD_POSTING };
+    if let Some(matcher) = range.matcher(leaf)? {
+        return Ok(matcher);
+    }
+
+    let opened = leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?);
+    let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
+    let (lower, upper) = texts.dictionary().term_bounds_to_ord(bounds.0, bounds.1)?;
+    Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)))
 }
 
 fn pattern_matcher(pattern: &AutomatonQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {

@@ -98,3 +98,25 @@ async fn the_norms_of_vectors_are_counted_and_freed() {
     assert_eq!(cached(&shard), SegmentMemory::default());
     assert_eq!(search(&shard.searcher(), &body), answer);
 }
+
+#[tokio::test]
+async fn a_narrow_range_of_keywords_does_not_open_their_column() {
+    let store = TestStore::new();
+    let sku = |n: u64| format!("{:04}", n * 7 % 2_000);
+    let shard = shard_with(&store, json!({"sku": {"type": "keyword"}}), 2_000, |n| json!({"sku": sku(n)})).await;
+    let run = |query: Value, total: u64| {
+        clear(&shard);
+        let source = SearchSource::parse(&json!({"query": query, "size": 0})).unwrap();
+        let found = query_phase(&shard.searcher(), &source, 0, &Settings::new()).unwrap();
+        assert_eq!(found.total, Some(total), "{query}");
+        cached(&shard).columns
+    };
+
+    assert_eq!(run(json!({"prefix": {"sku": "012"}}), 10), 0);
+    assert_eq!(run(json!({"prefix": {"sku": "3"}}), 0), 0);
+    assert_eq!(run(json!({"wildcard": {"sku": "012*5"}}), 1), 0);
+    assert_eq!(run(json!({"range": {"sku": {"gt": "0120", "lte": "0125"}}}), 5), 0);
+    assert_eq!(run(json!({"range": {"sku": {"gte": "0120", "lt": "0123"}}}), 3), 0);
+    assert_eq!(run(json!({"range": {"sku": {"gt": "1997"}}}), 2), 0);
+    assert!(run(json!({"prefix": {"sku": "01"}}), 100) > 0);
+}
