@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::workflow::{ATTEMPT_LIMIT, AbortCause, Attempt, OnError, Position, Progress, Workflow};
-use tandem_api::alter::CATCHING_UP;
+use tandem_api::alter::{CATCHING_UP, is_catching_up};
 use tandem_archive::write::flush;
 use tandem_common::env::clock;
 use tandem_common::units::format_time;
@@ -65,7 +65,7 @@ impl Workflow for AlterWorkflow {
     fn attempt<'a>(&'a self, _index: &'a str, alter: &'a mut Alter, waited: Duration) -> BoxFuture<'a, Result<Attempt<AlterStep>>> {
         Box::pin(async move {
             // The driver itself hardly pauses, because most attempts only end to commit their progress.
-            if !alter.detail.is_empty() && alter.detail != CATCHING_UP {
+            if !alter.detail.is_empty() && !is_catching_up(&alter.detail) {
                 clock::sleep(waited.clamp(POLL_INTERVAL, ATTEMPT_TIME)).await;
             }
             let before = alter.progress.positions.clone();

@@ -3,7 +3,7 @@
 use super::facts::Facts;
 use super::{Report, Severity};
 use std::time::Duration;
-use tandem_api::alter::{AlterList, AlterStatus, CATCHING_UP};
+use tandem_api::alter::{AlterList, AlterStatus, is_catching_up};
 use tandem_api::client::{Client, read};
 use tandem_api::text::{counted, quoted};
 use tandem_common::Result;
@@ -25,7 +25,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
     let has_own_entry = |alter: &AlterStatus| alter.queue.as_ref().is_some_and(|queue| queue.current.is_some());
     for alter in facts.alters.iter().filter(|alter| alter.state == "running" && !has_own_entry(alter)) {
         let waited = Duration::from_secs(alter.waiting_seconds.unwrap_or(0));
-        let stuck_after = if alter.waiting_for.as_deref() == Some(CATCHING_UP) { CATCHING_UP_STUCK_AFTER } else { STUCK_AFTER };
+        let stuck_after = if alter.waiting_for.as_deref().is_some_and(is_catching_up) { CATCHING_UP_STUCK_AFTER } else { STUCK_AFTER };
         let (severity, what) = match &alter.waiting_for {
             _ if alter.refused_count > 0 => {
                 (Severity::Warning, format!("cannot switch yet: the new index refuses {}", counted(alter.refused_count, "document")))
@@ -33,7 +33,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
             Some(cause) if waited >= stuck_after => {
                 (Severity::Warning, format!("has been stuck for {}: {cause}", counted(waited.as_secs() / 60, "minute")))
             }
-            Some(cause) if cause != CATCHING_UP => (Severity::Note, format!("cannot switch yet: {cause}")),
+            Some(cause) if !is_catching_up(cause) => (Severity::Note, format!("cannot switch yet: {cause}")),
             _ => continue,
         };
         report

@@ -2,6 +2,7 @@
 // "If the leader were lost now, what would be missing?" for each group and for each leader as a whole. Pure.
 
 import { count, plural, seconds } from "../lib/format.js";
+import { reasonsOf } from "./findings.js";
 
 /** @import { Tone } from "../ui/index.js" */
 /** @import { Model, Peer, Readiness, Site } from "./types.js" */
@@ -97,15 +98,15 @@ function rowOf(answer) {
   if (!answer) return { verdict: UNKNOWN, problems: [], lag: UNKNOWN, indices: UNKNOWN, definitions: UNKNOWN, takeover: UNKNOWN };
   if (!answer.reachable && answer.last_known) return lastKnownRow(answer, answer.last_known);
   const isReady = answer.ready;
-  /** @param {string} kind */
-  const toneOf = (kind) => (answer.problems.some((problem) => problem.kind === kind) ? "warn" : "muted");
+  /** @param {import("./findings.js").FindingKind} kind */
+  const toneOf = (kind) => (reasonsOf(answer.problems, kind).length ? "warn" : "muted");
   return {
     verdict: isReady ? { tone: "ok", text: "Ready" } : { tone: answer.reachable ? "warn" : "bad", text: "Not ready" },
     problems: answer.problems.map(({ reason }) => reason),
-    lag: lagOf(answer, toneOf("lag")),
+    lag: lagOf(answer, toneOf("followerLag")),
     indices: indicesOf(answer),
-    definitions: definitionsOf(answer, toneOf("definitions")),
-    takeover: takeoverOf(answer, isReady, toneOf("takeover")),
+    definitions: definitionsOf(answer, toneOf("metadataDiffers")),
+    takeover: takeoverOf(answer, isReady, toneOf("noTakeover")),
   };
 }
 
@@ -117,7 +118,7 @@ function rowOf(answer) {
  * @returns {Row}
  */
 function lastKnownRow(answer, known) {
-  const differing = known.problems.filter(({ kind }) => kind === "definitions").map(({ reason }) => reason);
+  const differing = reasonsOf(known.problems, "metadataDiffers");
   return {
     verdict: known.ready ? { tone: "info", text: "Was ready" } : { tone: "bad", text: "Was not ready" },
     asOf: known.at,
@@ -149,7 +150,7 @@ function indicesOf({ not_covered: uncovered, not_followed: unfollowed = {}, prob
   const names = [...new Set([...(uncovered ?? []), ...Object.keys(unfollowed)])];
   if (names.length) return { tone: "warn", text: plural(names.length, "index", "indices"), detail: some(names) };
   // Only the leader knows which indices it has.
-  return problems.some(({ kind }) => kind === "leader") ? UNKNOWN : { tone: "muted", text: "None" };
+  return reasonsOf(problems, "leaderUnreachable").length ? UNKNOWN : { tone: "muted", text: "None" };
 }
 
 /**

@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
 import { dateTime, plural, seconds } from "../lib/format.js";
 import { Badge, Button, Field, FormDialog, Panel, toast } from "../ui/index.js";
+import { reasonsOf } from "./findings.js";
 import { API } from "./model.js";
 import { PATIENT } from "./requests.js";
 
@@ -97,7 +98,7 @@ function loss({ acknowledged_writes, leader_reachable, lag_known, lag_operations
   if (!acknowledged_writes) return "A failover would have lost no acknowledged write of the group.";
   if (!leader_reachable) return "The leader did not answer, so the loss is not known.";
   if (!lag_known) return "Not every index was following, so the loss is not known.";
-  if (problems.some(({ kind }) => kind === "not_covered")) return "A failover would have lost the indices that are not covered.";
+  if (reasonsOf(problems, "notCovered").length) return "A failover would have lost the indices that are not covered.";
   return `A failover would have lost ${plural(lag_operations, "operation")}.`;
 }
 
