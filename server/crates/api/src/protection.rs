@@ -29,8 +29,7 @@ macro_rules! words {
     };
 }
 
-/// The replication group that `tandem protect` makes.
-pub const PAIR_GROUP: &str = "standby";
+pub use tandem_common::wording::PAIR_GROUP;
 
 /// The status of a protected pair. Both clusters give the same one while they reach each other.
 #[response]

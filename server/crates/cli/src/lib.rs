@@ -270,7 +270,7 @@ pub fn say(bytes: &[u8]) {
 
 /// Writes one line to standard error, with control characters escaped.
 pub fn complain(text: &str) {
-    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(&wording::plain(text), &['\n', '\t']));
+    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(&wording::plain(&wording::as_pair(text)), &['\n', '\t']));
 }
 
 /// Returns the version with its commit.

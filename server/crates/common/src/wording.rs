@@ -6,6 +6,16 @@
 /// How the reason of an automatic pause begins.
 const AUTOMATIC: &str = "AutoPaused: ";
 
+/// The replication group that `tandem protect` makes. People know it as the pair.
+pub const PAIR_GROUP: &str = "standby";
+
+/// Rewords a text of the routes that a pair shares with other replication groups. Nothing may decide by the result.
+pub fn as_pair(text: &str) -> String {
+    let phrases = ["the replication group", "replication group", "the group", "group"];
+    let text = text.replace(&format!("no replication group [{PAIR_GROUP}]"), "no pair");
+    phrases.iter().fold(text, |text, phrase| text.replace(&format!("{phrase} [{PAIR_GROUP}]"), "the pair"))
+}
+
 /// Rewords each such reason in `text`. Nothing may decide by the result.
 pub fn plain(text: &str) -> String {
     let text = reworded(text, AUTOMATIC, |before, after| {

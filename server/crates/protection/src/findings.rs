@@ -147,10 +147,7 @@ pub fn outside_groups(state: &ClusterState, alias: &str, seen: &Observations<'_>
     let count = uncovered.len();
     uncovered.retain(|name| (seen.is_shown)(name));
     if count > 0 {
-        findings.add(
-            ProblemKind::NotCovered,
-            format!("indices of the leader are in no group and have no follower: {}", named(&uncovered, count)),
-        );
+        findings.add(ProblemKind::NotCovered, format!("indices of the leader are not replicated: {}", named(&uncovered, count)));
     }
 
     if survey.as_ref().is_ok_and(|survey| survey.refuses_rule) {

@@ -42,7 +42,7 @@ impl Event {
         Message::Event(json!({
             "event": self.kind,
             "title": format!("[{}] {}", state.cluster_name, self.title),
-            "message": wording::plain(&self.text),
+            "message": wording::plain(&wording::as_pair(&self.text)),
             "cluster_name": state.cluster_name,
             "cluster_uuid": state.cluster_uuid,
             "time": units::iso_time(clock::wall_millis()),

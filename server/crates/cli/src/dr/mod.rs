@@ -15,7 +15,7 @@ use operation::Operator;
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::pair_operations::RemovalRequest;
-use tandem_api::protection::PAIR_GROUP;
+use tandem_common::wording::as_pair;
 use tandem_common::{Error, Result};
 
 const API: &str = "/_plugins/_replication/_protection";
@@ -99,16 +99,14 @@ enum Window {
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     Box::pin(run_verb(arguments, output)).await.map_err(|error| {
         let original = error.to_string();
-        let reason = as_pair(&original);
+        let reason = reworded(&original);
         if reason == original { error } else { Error::named(error.type_name(), error.status(), reason) }
     })
 }
 
-/// Rewords a text of the routes that a pair shares with other replication groups. Nothing may decide by the result.
-pub(crate) fn as_pair(text: &str) -> String {
-    let phrases = ["the replication group", "replication group", "the group", "group"];
-    let text = text.replace(&format!("no replication group [{PAIR_GROUP}]"), "no pair");
-    phrases.iter().fold(text, |text, phrase| text.replace(&format!("{phrase} [{PAIR_GROUP}]"), "the pair"))
+/// Rewords a refusal of the API for the owner of a pair, who types flags.
+fn reworded(reason: &str) -> String {
+    as_pair(reason).replace("[accept_two_leaders]", "--accept-two-leaders").replace("[accept_data_loss]", "--accept-data-loss")
 }
 
 async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
@@ -130,5 +128,14 @@ async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
         Verb::Remove { accept_data_loss, accept_two_leaders, consent } => {
             operator.remove(RemovalRequest { accept_data_loss: *accept_data_loss, accept_two_leaders: *accept_two_leaders }, consent).await
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_refusal_names_the_pair_and_the_flag() {
+        let reason = "replication group [standby] was not promoted: use [accept_two_leaders]";
+        assert_eq!(super::reworded(reason), "the pair was not promoted: use --accept-two-leaders");
     }
 }
