@@ -87,6 +87,26 @@ fn only_the_deleted_documents_come_back_and_no_later_change_is_undone() {
 
 #[test]
 #[ignore = "ci"]
+fn a_document_keeps_its_version_so_that_the_next_external_one_is_accepted() {
+    let store = Store::folder();
+    let node = node_with_repository(&store, "versions");
+    let put = |status: u16, version: u64| {
+        node.must(status, "PUT", &format!("/books/_doc/a?version_type=external&version={version}"), Some(&json!({"n": version})));
+    };
+    create_index(&node, "books", 1, 0);
+    put(201, 40);
+    start_archive(&node);
+    archived(&node);
+    delete_all(&node, "books");
+
+    assert_eq!(restore(&node, &json!({"indices": "books"})), [1, 0]);
+    assert_eq!(node.must(200, "GET", "/books/_doc/a", None)["_version"], 40);
+    put(409, 39);
+    put(200, 41);
+}
+
+#[test]
+#[ignore = "ci"]
 fn a_time_chooses_the_request_and_a_new_index_or_a_running_request_is_refused() {
     let store = Store::new();
     let node = node_with_repository(&store, "choice");

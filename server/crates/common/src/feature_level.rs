@@ -133,3 +133,5 @@ pub const THIRD_REGIONS: u32 = 13;
 pub const REPLACED_LEADERS: u32 = 13;
 /// A node that has lost its cluster asks the witness whether the other nodes renew the leader lease.
 pub const OWN_LEASE_WATCH: u32 = 13;
+/// The request that makes a primary restore its deleted documents from the archive.
+pub const RESTORED_DOCUMENTS: u32 = 13;

@@ -64,9 +64,14 @@ pub enum Condition {
     /// The document is copied from another index with this version, which replaces any other. No other node can ask for it.
     #[serde(skip)]
     Copied(i64),
-    /// No operation on the document is above this one. A delete counts while its tombstone lasts. No other node can ask for it.
+    /// A deleted document comes back with the version that it had. No other node can ask for it.
     #[serde(skip)]
-    UntouchedSince(SeqNo),
+    Restored {
+        /// No operation on the document may be above this one. A delete counts while its tombstone lasts.
+        untouched_since: SeqNo,
+        /// It replaces that of the tombstone, so that the next external version of a client is accepted.
+        version: i64,
+    },
 }
 
 /// A write whose document has been parsed and can be indexed.

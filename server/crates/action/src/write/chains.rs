@@ -203,7 +203,8 @@ impl Chain {
         let before = self.predecessor.map(|predecessor| predecessor.version).or(self.found().map(|found| found.version));
         let version = match condition {
             Condition::External(version) | Condition::ExternalOrEqual(version) | Condition::Copied(version) => version,
-            Condition::None | Condition::IfSeqNo { .. } | Condition::UntouchedSince(_) => before.unwrap_or(0).saturating_add(1),
+            Condition::Restored { version, .. } => version,
+            Condition::None | Condition::IfSeqNo { .. } => before.unwrap_or(0).saturating_add(1),
         };
         self.predecessor = Some(Predecessor { position, version });
         self.document = Ok(match kind {

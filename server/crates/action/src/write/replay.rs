@@ -24,6 +24,8 @@ pub struct ConditionalWrite {
     pub source: Option<Bytes>,
     /// The last operation on the document; `None` if it must not exist.
     pub replaces: Option<(SeqNo, PrimaryTerm)>,
+    /// The version that [`recreate`] gives the document; by default that of a new one.
+    pub version: Option<i64>,
 }
 
 /// The writes for one shard.
@@ -45,7 +47,7 @@ pub struct ReplayRequest {
 /// The index is blocked, or memory is short. Nothing was written then.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: ReplayRequest) -> Result<Vec<Result<()>>> {
-    write_all(services, context, request, Condition::None).await
+    write_all(services, context, request, None).await
 }
 
 /// As [`execute`], on the node of the primary. A document that must not exist is also refused if its id has had an operation above
@@ -55,11 +57,10 @@ pub async fn execute(services: &Services, context: &Context, request: ReplayRequ
 /// As [`execute`].
 #[tandem_common::boxed]
 pub async fn recreate(services: &Services, context: &Context, request: ReplayRequest, observed: SeqNo) -> Result<Vec<Result<()>>> {
-    write_all(services, context, request, Condition::UntouchedSince(observed)).await
+    write_all(services, context, request, Some(observed)).await
 }
 
-/// `if_absent` is the condition of the writes that replace nothing.
-async fn write_all(services: &Services, context: &Context, request: ReplayRequest, if_absent: Condition) -> Result<Vec<Result<()>>> {
+async fn write_all(services: &Services, context: &Context, request: ReplayRequest, observed: Option<SeqNo>) -> Result<Vec<Result<()>>> {
     let ReplayRequest { index, shard, writes, may_add_fields } = request;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
@@ -76,7 +77,7 @@ async fn write_all(services: &Services, context: &Context, request: ReplayReques
     };
     let mut outcomes: Vec<Result<()>> = vec![Err(Error::internal("the document was not answered for")); writes.len()];
     for (position, write) in writes.into_iter().enumerate() {
-        match item_of(&index, write, if_absent).and_then(|item| permissions.require_write(&item.action, &index.name).map(|()| item)) {
+        match item_of(&index, write, observed).and_then(|item| permissions.require_write(&item.action, &index.name).map(|()| item)) {
             Ok(item) => bulk.items.push((position, item)),
             Err(error) => outcomes[position] = Err(error),
         }
@@ -92,8 +93,8 @@ async fn write_all(services: &Services, context: &Context, request: ReplayReques
     Ok(outcomes)
 }
 
-fn item_of(index: &IndexMetadata, write: ConditionalWrite, if_absent: Condition) -> Result<ShardItem> {
-    let ConditionalWrite { id, routing, source, replaces } = write;
+fn item_of(index: &IndexMetadata, write: ConditionalWrite, observed: Option<SeqNo>) -> Result<ShardItem> {
+    let ConditionalWrite { id, routing, source, replaces, version } = write;
     if routing.is_none() && index.mapping.routing_required() {
         return Err(Error::RoutingMissing { index: index.name.clone(), id });
     }
@@ -108,7 +109,11 @@ fn item_of(index: &IndexMetadata, write: ConditionalWrite, if_absent: Condition)
         (None, Some(_)) => DocumentAction::Delete,
         (None, None) => return Err(Error::illegal_argument(format!("there is no document [{id}] to delete"))),
     };
-    let condition = replaces.map_or(if_absent, |(seq_no, primary_term)| Condition::IfSeqNo { seq_no, primary_term });
+    let condition = match (replaces, observed) {
+        (Some((seq_no, primary_term)), _) => Condition::IfSeqNo { seq_no, primary_term },
+        (None, Some(untouched_since)) => Condition::Restored { untouched_since, version: version.unwrap_or(1) },
+        (None, None) => Condition::None,
+    };
     Ok(ShardItem { id, generated: false, action, routing, condition })
 }
 

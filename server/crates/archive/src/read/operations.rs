@@ -91,7 +91,7 @@ impl OperationReader {
     #[tandem_common::boxed]
     async fn trace(&mut self, after: SeqNo) -> Result<()> {
         let shard = self.primary.shard_id().clone();
-        let forks = self.primary.history().lineage.forks;
+        let lineage = self.primary.history().lineage;
         let mut missing = None;
         let mut spans = Vec::new();
         for (timeline, SourceTimeline { store, first_mark, .. }) in self.timelines.iter().enumerate().rev() {
@@ -105,8 +105,12 @@ impl OperationReader {
             if last <= after || last > end.seq_no {
                 break;
             }
-            let log = catalogue.logs.get(&index.uuid).and_then(|logs| logs.get(shard.shard as usize));
-            let fork = log.and_then(|log| forks.iter().find(|fork| fork.parent == log.history)).map(|fork| fork.fork);
+            let Some(log) = catalogue.logs.get(&index.uuid).and_then(|logs| logs.get(shard.shard as usize)) else { continue };
+            let fork = lineage.forks.iter().find(|fork| fork.parent == log.history).map(|fork| fork.fork);
+            // Nothing says how much the primary shares with a history that it does not know.
+            if fork.is_none() && log.history != lineage.history {
+                break;
+            }
             let marks = (extent.oldest.number.max(*first_mark), extent.newest);
             for (block, span) in spans_back(store, marks, (index.uuid.clone(), shard.shard), after, last).await? {
                 missing = Some(SeqNo(span.first.0 - 1));

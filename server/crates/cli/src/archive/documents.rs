@@ -63,10 +63,7 @@ fn plan(planned: &RestoredDocumentsJson, repeat: &str) -> Plan {
     plan.subject.line(repeat);
 
     plan.steps = vec![
-        format!(
-            "Put up to {} back, with the sources that they had, but with new versions. No pipeline runs.",
-            counted(planned.restored, "document")
-        ),
+        format!("Put up to {} back, with the sources and versions that they had. No pipeline runs.", counted(planned.restored, "document")),
         format!("Skip every id that was written or deleted since: {} so far. No live document changes.", grouped(planned.skipped)),
     ];
     let [from, to] = [planned.from_millis, planned.to_millis].map(iso_time);

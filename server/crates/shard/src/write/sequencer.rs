@@ -165,7 +165,7 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
     if let (WriteKind::Create { .. }, Some(live)) = (kind, live) {
         return Err(format!("document already exists (current version [{}])", live.version));
     }
-    if let (Condition::UntouchedSince(seq_no), Present::Known(last)) = (condition, present)
+    if let (Condition::Restored { untouched_since: seq_no, .. }, Present::Known(last)) = (condition, present)
         && last.seq_no > seq_no
     {
         return Err(format!("required no operation after seqNo [{seq_no}]. but the last one has seqNo [{}]", last.seq_no));
@@ -197,7 +197,8 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
             return Err(format!("current version [{current}] is higher than the one provided [{given}]"));
         }
         (Condition::External(given) | Condition::ExternalOrEqual(given) | Condition::Copied(given), _) => given,
-        (Condition::None | Condition::UntouchedSince(_), current) => current.map_or(1, |current| current.saturating_add(1)),
+        (Condition::Restored { version, .. }, _) => version,
+        (Condition::None, current) => current.map_or(1, |current| current.saturating_add(1)),
     };
     let outcome = match (kind, live) {
         (WriteKind::Delete, Some(_)) => WriteOutcome::Deleted,
@@ -688,10 +689,10 @@ mod tests {
             (index(), Condition::None, known(4, true), ok(5, Created)),
             (create.clone(), Condition::None, Present::Missing, ok(1, Created)),
             (create.clone(), Condition::None, known(4, true), ok(5, Created)),
-            (create.clone(), Condition::UntouchedSince(SeqNo(7)), known(4, true), ok(5, Created)),
+            (create.clone(), Condition::Restored { untouched_since: SeqNo(7), version: 3 }, known(4, true), ok(3, Created)),
             (
                 create.clone(),
-                Condition::UntouchedSince(SeqNo(6)),
+                Condition::Restored { untouched_since: SeqNo(6), version: 3 },
                 known(4, true),
                 conflict("required no operation after seqNo [6]. but the last one has seqNo [7]"),
             ),

@@ -99,8 +99,7 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
     access::require_restorer(&services.access, context)?;
     let selection = &request.selection;
     let state = services.cluster.read_index(context).await?;
-    // The level that brought ordered restores also brought the request to the primaries.
-    state.require_feature_level(feature_level::ORDERED_RESTORE, "restoring deleted documents")?;
+    state.require_feature_level(feature_level::RESTORED_DOCUMENTS, "restoring deleted documents")?;
     resolve::refuse_read_only(&state)?;
 
     let mut warnings = selection.warnings.clone();

@@ -254,16 +254,22 @@ impl<'a> ShardRestore<'a> {
 
     /// Returns `None` if the delete has found no document.
     async fn document(&mut self, operation: LoggedOperation, location: SourceLocation) -> Result<Option<ConditionalWrite>> {
-        let LoggedOperation { id, routing, kind, .. } = operation;
+        let LoggedOperation { id, routing, kind, version, .. } = operation;
         if let (SourceLocation::Operation, LoggedKind::Index { source }) = (location, kind) {
-            return Ok(Some(ConditionalWrite { id, routing, source: Some(source), replaces: None }));
+            return Ok(Some(ConditionalWrite { id, routing, source: Some(source), replaces: None, version: Some(version) }));
         }
         let rebuilt = match self.rebuilt.clone() {
             Some(rebuilt) => rebuilt,
             None => self.rebuild().await?,
         };
         let found = rebuilt.get(&id, false, clock::now() + BATCH_TIMEOUT).await?;
-        Ok(found.map(|found| ConditionalWrite { id, routing: found.routing, source: Some(found.source), replaces: None }))
+        Ok(found.map(|found| ConditionalWrite {
+            id,
+            routing: found.routing,
+            source: Some(found.source),
+            replaces: None,
+            version: Some(found.version),
+        }))
     }
 
     /// Returns the index at the restore point and the way to its shard, if the disk has room for that.

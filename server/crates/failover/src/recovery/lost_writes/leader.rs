@@ -175,6 +175,7 @@ fn conditional(write: &LostWrite, current: Option<&Current>) -> ConditionalWrite
         routing: write.routing.clone(),
         source: write.source.clone().map(Bytes::from),
         replaces: current.map(|current| (SeqNo(current.seq_no), PrimaryTerm(current.primary_term))),
+        version: None,
     }
 }
 
