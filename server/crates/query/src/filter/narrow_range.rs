@@ -7,6 +7,7 @@ use super::matcher::{Matcher, Same};
 use super::postings;
 use std::ops::{Bound, ControlFlow, RangeBounds};
 use tandem_common::{Result, budget};
+use tantivy::schema::{FieldEntry, FieldType};
 use tantivy_fst::automaton::AlwaysMatch;
 
 /// A segment may visit one term for this many documents. A range that turns out to have more has then wasted a part of a scan's time.
@@ -25,10 +26,10 @@ pub(super) struct TermRange<'r> {
 }
 
 impl TermRange<'_> {
-    /// Returns `None` if the field has no terms, or its column is faster.
+    /// Returns `None` if only the column can answer, or is faster.
     pub(super) fn matcher(&self, leaf: SegmentContext<'_>) -> Result<Option<Box<dyn Matcher>>> {
         let schema = leaf.shard.schema.tantivy();
-        let Some(field) = schema.get_field(self.path).ok().filter(|field| schema.get_field_entry(*field).is_indexed()) else {
+        let Some(field) = schema.get_field(self.path).ok().filter(|field| has_terms_like_column(schema.get_field_entry(*field))) else {
             return Ok(None);
         };
         let index = leaf.inverted_index(field)?;
@@ -65,5 +66,15 @@ impl TermRange<'_> {
             return Ok(Some(Box::new(Same { matches: false, documents })));
         }
         Ok(Some(Box::new(postings::of_entries(&index, &entries, documents)?)))
+    }
+}
+
+/// The bounds are values of the column. Those of a `version` field are sort keys, and not its terms.
+fn has_terms_like_column(entry: &FieldEntry) -> bool {
+    match entry.field_type() {
+        FieldType::Str(options) => {
+            options.get_indexing_options().is_some_and(|indexing| Some(indexing.tokenizer()) == options.get_fast_field_tokenizer_name())
+        }
+        other => other.is_indexed(),
     }
 }

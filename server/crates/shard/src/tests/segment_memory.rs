@@ -120,3 +120,13 @@ async fn a_narrow_range_of_keywords_does_not_open_their_column() {
     assert_eq!(run(json!({"range": {"sku": {"gt": "1997"}}}), 2), 0);
     assert!(run(json!({"prefix": {"sku": "01"}}), 100) > 0);
 }
+
+#[tokio::test]
+async fn a_narrow_range_of_versions_goes_by_their_sort_keys() {
+    let store = TestStore::new();
+    let shard = shard_with(&store, json!({"v": {"type": "version"}}), 12, |n| json!({"v": format!("1.{n}.0")})).await;
+    for (range, total) in [(json!({"gte": "1.9.0"}), 3), (json!({"lt": "1.10.0"}), 10)] {
+        let source = SearchSource::parse(&json!({"query": {"range": {"v": range}}})).unwrap();
+        assert_eq!(query_phase(&shard.searcher(), &source, 0, &Settings::new()).unwrap().total, Some(total), "{range}");
+    }
+}
