@@ -101,14 +101,15 @@ impl OperationReader {
             let Some(index) = catalogue.indices.values().find(|index| index.name == shard.index) else { continue };
             let Some(end) = catalogue.positions.get(&index.uuid).and_then(|all| all.shards.get(shard.shard as usize)) else { continue };
 
-            let last = *missing.get_or_insert(end.seq_no);
-            if last <= after || last > end.seq_no {
-                break;
-            }
             let Some(log) = catalogue.logs.get(&index.uuid).and_then(|logs| logs.get(shard.shard as usize)) else { continue };
             let fork = lineage.forks.iter().find(|fork| fork.parent == log.history).map(|fork| fork.fork);
             // Nothing says how much the primary shares with a history that it does not know.
             if fork.is_none() && log.history != lineage.history {
+                continue;
+            }
+
+            let last = *missing.get_or_insert(end.seq_no);
+            if last <= after || last > end.seq_no {
                 break;
             }
             let marks = (extent.oldest.number.max(*first_mark), extent.newest);
