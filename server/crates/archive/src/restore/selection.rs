@@ -65,6 +65,11 @@ impl<'a> Selection<'a> {
                 match found {
                     Ok(mark) => mark,
                     Err(error) => {
+                        // Across lossless failovers there is one range, and its timelines are of no interest.
+                        let range = survey.restorable_range(&period.store.timeline).filter(|(from, _)| millis < *from);
+                        let error = range.map_or(error, |(from, _)| {
+                            refusal(format!("[{}] cannot be reached: the archive begins at [{}]", iso_time(millis), iso_time(from)))
+                        });
                         let error = last_whole::with_advice(error, state, repository, request).await;
                         return Err(survey.point_elsewhere(error, &period.store.timeline, millis));
                     }
@@ -118,7 +123,9 @@ impl<'a> Selection<'a> {
             let is_rival = !other.has_rejoined && !is_successor;
             let overlaps = is_rival && other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
             warnings.extend(overlaps.then(|| format!("the archive also has timeline {}", other.summary())));
-            others.extend(["; there is also timeline ", other.summary().as_str()]);
+            if request.at == At::BeforeDeletion || survey.restorable_range(&other.record.id) != survey.restorable_range(&store.timeline) {
+                others.extend(["; there is also timeline ", other.summary().as_str()]);
+            }
         }
         let timeline_ends = timeline_ends(&survey, &store.timeline, extent.newest);
         let restorable_millis = survey.restorable_range(&store.timeline).unwrap_or((extent.oldest.at_millis, extent.newest.at_millis));
@@ -157,6 +164,7 @@ impl<'a> Selection<'a> {
         let (timeline, others) = (&self.store.timeline, &self.others);
         refusal(match self.request.at {
             At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}{others}", self.extent.span()),
+            _ if others.is_empty() => format!("the archive has no {what} at [{}]", iso_time(self.mark.at_millis)),
             At::Latest | At::Now | At::Time(_) => {
                 format!("timeline [{timeline}] has no {what} at [{}]{others}", iso_time(self.mark.at_millis))
             }
