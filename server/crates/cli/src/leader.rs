@@ -7,6 +7,7 @@ use crate::answer::entries;
 use crate::api::{Api, segment};
 use crate::client::Access;
 use crate::context::{self, Contexts};
+use crate::plan::Consent;
 use crate::target::Target;
 use crate::words::quoted;
 use crate::{complain, progress};
@@ -40,19 +41,27 @@ pub(crate) enum RunsAt<'a> {
     WriterOf(&'a str),
 }
 
-impl RunsAt<'_> {
-    /// Returns where a restore runs. A standby can plan one, so a dry run may name it.
-    pub(crate) fn for_restore(self, target: &Target, is_dry_run: bool) -> Self {
-        if is_dry_run && target.is_explicit() { Self::Either } else { self }
-    }
-}
-
 /// Returns the API of the cluster that is to run a command.
 ///
 /// # Errors
 /// As [`target`].
 pub(crate) async fn api(given: &Target, runs_at: RunsAt<'_>) -> Result<Api> {
     Box::pin(target(given, runs_at)).await?.api()
+}
+
+/// As [`api`] for a restore. A standby can plan one, so a dry run may name it, and is only told where the restore itself would run.
+///
+/// # Errors
+/// As [`target`].
+pub(crate) async fn api_for_restore(given: &Target, runs_at: RunsAt<'_>, consent: &Consent) -> Result<Api> {
+    match Box::pin(target(given, runs_at)).await {
+        Err(refusal) if consent.dry_run && given.is_explicit() => {
+            let api = given.api()?;
+            complain(&refusal.to_string());
+            Ok(api)
+        }
+        found => found?.api(),
+    }
 }
 
 /// As [`target`] for a command of the leader, but leaves it to a cluster that the user has named to refuse it.

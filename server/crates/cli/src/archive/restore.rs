@@ -138,16 +138,18 @@ impl Restore {
         // What a regular expression makes of a pattern is not known before the plan.
         let new_names = self.prefix.as_ref().map_or_else(|| "*".to_owned(), |prefix| format!("{prefix}*"));
         // A standby can register no repository.
-        let runs_at = if self.deleted_documents || !Box::pin(self.source.is_registered(&target.api()?)).await {
+        if self.deleted_documents || !Box::pin(self.source.is_registered(&target.api()?)).await {
+            return leader::api(target, RunsAt::Leader).await;
+        }
+
+        let runs_at = if self.indices.is_empty() || !self.definitions.is_empty() {
             RunsAt::Leader
-        } else if self.indices.is_empty() || !self.definitions.is_empty() {
-            RunsAt::Leader.for_restore(target, self.consent.dry_run)
         } else if self.prefix.is_some() || !self.rename.is_empty() {
-            RunsAt::RestorerAs(&new_names).for_restore(target, self.consent.dry_run)
+            RunsAt::RestorerAs(&new_names)
         } else {
-            RunsAt::RestorerOf(&indices).for_restore(target, self.consent.dry_run)
+            RunsAt::RestorerOf(&indices)
         };
-        leader::api(target, runs_at).await
+        leader::api_for_restore(target, runs_at, &self.consent).await
     }
 
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {

@@ -56,7 +56,7 @@ impl Restore {
     /// Returns the API of the cluster that is to run it.
     pub(super) async fn api(&self, target: &Target) -> Result<Api> {
         if self.global_state {
-            return leader::api(target, RunsAt::Leader.for_restore(target, self.consent.dry_run)).await;
+            return leader::api_for_restore(target, RunsAt::Leader, &self.consent).await;
         }
         // Without a new name, only a named standby may keep the command, so only then do the names matter.
         let is_renamed = self.rule().is_some();
@@ -67,7 +67,7 @@ impl Restore {
         }
         let names = names.join(",");
         let runs_at = if is_renamed { RunsAt::RestorerAs(&names) } else { RunsAt::RestorerOf(&names) };
-        leader::api(target, runs_at.for_restore(target, self.consent.dry_run)).await
+        leader::api_for_restore(target, runs_at, &self.consent).await
     }
 
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
