@@ -159,8 +159,9 @@ fn a_leader_without_its_standby_leads_alone_and_keeps_its_witness() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
     clusters.west.kill();
-    let lead_alone = || operator.shell("tandem dr lead-alone --yes --accept-two-leaders --context east");
-    eventually(LIMIT, "it leads alone", || lead_alone().printed.contains("east leads alone, without a standby."));
+    let status = || operator.shell("tandem dr status --context east").printed;
+    eventually(LIMIT, "the status has the command", || status().contains("tandem dr lead-alone --context east"));
+    operator.shell("tandem dr lead-alone --yes --context east").ends_with(0).says(&["east leads alone, without a standby."]);
     write(&clusters.east, 201, "/orders/_doc/2");
     operator.shell("tandem dr status --context east").says(&["witness is reachable"]);
 }
@@ -182,6 +183,23 @@ fn a_leader_without_both_others_leads_alone_only_if_two_leaders_are_accepted() {
     lead_alone("--context east").ends_with(4).says(&["Make certain that west has not taken over"]);
     write(east, 503, "/orders/_doc/2?timeout=1s");
 
-    lead_alone("--accept-two-leaders --context east").ends_with(0).says(&["--without-standby stop"]);
+    lead_alone("--accept-two-leaders --context east").ends_with(0).says(&["protect east west --witness witness --without-standby stop"]);
     write(east, 201, "/orders/_doc/2");
+    operator.shell("tandem dr status --context east").says(&["automatic failover has been off since"]);
+
+    // The other two know nothing of that, and elect west, which lacks the write.
+    east.kill();
+    west.restart();
+    witness.restart();
+    super::wait_until_leading(&west.client());
+    east.restart();
+    let status = |cluster: &str| operator.shell(&format!("tandem dr status --context {cluster}")).printed;
+    for cluster in ["east", "west"] {
+        eventually(LIMIT, "it asks for a rejoin", || status(cluster).contains("1 write that west lacks"));
+        let printed = status(cluster);
+        assert!(printed.contains("tandem dr rejoin --context east") && !printed.contains("Nothing to do"), "{printed}");
+        assert!(!printed.to_lowercase().contains("no acknowledged write was lost"), "{printed}");
+    }
+    operator.shell("tandem dr rejoin --yes --context east").ends_with(0).says(&["1 lost write"]);
+    assert!(!status("west").contains("never acknowledged"));
 }

@@ -248,6 +248,7 @@ table! {
     /// While indices change sides, they seem to exist only in the standby.
     OnlyInStandby = "only_in_standby".hidden(&[LeadLost, LeaderChanging]).doctor(Warning);
     ExcludedIndex = "excluded_index";
+    FailoverOff = "failover_off".public();
 
     // The archive
     ArchiveStopped = "archive_stopped".about(Pair);

@@ -1,10 +1,11 @@
 //! What the status of a pair says of a former leader, once the other cluster is known to lead.
 
+use crate::events::clock_time;
 use crate::problems::ProblemList;
 use crate::site::{SiteReport, SiteRole};
 use tandem_api::problem::Severity::{Critical, Warning};
 use tandem_api::problem::{Problem, ProblemKind, Subject};
-use tandem_api::protection::ProtectionStatus;
+use tandem_api::protection::{LeaderChange, LeaderChangeKind, ProtectionStatus};
 use tandem_api::text::{AFTER_LOSSLESS_PROMOTION, counted};
 
 /// The former leader of a switchover follows within seconds. It has no timeout for that, so after this time it counts as stuck.
@@ -56,6 +57,19 @@ pub(crate) fn problems(report: &SiteReport, succession: Succession<'_>) -> Vec<P
 
     list.found.extend(report.problems.iter().filter(|problem| problem.kind.traits().subject == Subject::Cluster).cloned());
     list.found
+}
+
+/// Withdraws the proof that the last failover from `former` was lossless. It rests on the voters, who did not know that `former` was forced to
+/// lead without them. `events` are newest first.
+pub(crate) fn doubt_failover_from_forced(events: &mut [LeaderChange], former: &str) {
+    let failover = events.iter_mut().find(|event| event.leader != former && event.kind != LeaderChangeKind::Switchover);
+    let Some(event) = failover.filter(|event| event.lossless) else { return };
+    event.lossless = false;
+    event.description = format!(
+        "{} took over at {}; acknowledged writes may have been lost, because {former} had been made to lead alone",
+        event.leader,
+        clock_time(event.at_millis)
+    );
 }
 
 /// Rewords the note about the writes that a cluster has set aside, if its successor is proven to have kept every acknowledged one.

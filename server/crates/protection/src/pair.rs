@@ -71,7 +71,7 @@ pub fn without_pair(state: &ClusterState, archive: ArchiveReport, reader: Reader
     let advice = match witnessed.map(|vote| &vote.record.contenders) {
         Some([one, other]) => {
             message = format!("{here} is the witness of {} and {}, and has no standby of its own", one.name, other.name);
-            "Ask one of those two for the status of their pair.".to_owned()
+            "Ask one of those two for the status of their pair: `tandem dr status`, with its --context or --url.".to_owned()
         }
         None if !state.global_blocks().is_empty() => {
             "It is read-only, as a former standby is. `tandem protect`, with the leader first, makes it a standby again.".to_owned()
@@ -137,8 +137,16 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
     // Once a cluster leads for certain, what its predecessor thinks of leases, shards and the witness is out of date.
     let is_deposed = !is_split && leader.report.zip(standby.report).is_some_and(|(own, other)| has_deposed(own, other));
     let is_in_switchover = [&leader, &standby].iter().any(|member| member.report.is_some_and(|report| report.switchover.is_some()));
-    let rejoins_by_itself = rejoins_by_itself(state, group) || is_in_switchover;
-    let events = leader_changes(&leader, &standby);
+    let is_failover_off = standby.report.is_some_and(|report| report.is_failover_off);
+    let rejoins_by_itself = (rejoins_by_itself(state, group) && !is_failover_off) || is_in_switchover;
+    let mut events = leader_changes(&leader, &standby);
+    for (member, is_leader) in [(&leader, true), (&standby, false)] {
+        // Its writes are in doubt until it has rejoined, and then for as long as some that it has set aside are undecided.
+        let awaits_rejoin = |report: &SiteReport| !is_leader && report.is_failover_off && report.role != SiteRole::Standby;
+        if member.report.is_some_and(|report| report.was_forced && (report.set_aside_writes > 0 || awaits_rejoin(report))) {
+            former_leader::doubt_failover_from_forced(&mut events, &member.identity.name);
+        }
+    }
     let mut problems = list.found;
     match standby.report {
         Some(report) if is_deposed => {

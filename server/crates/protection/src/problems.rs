@@ -98,7 +98,8 @@ pub(crate) fn of_group(preposition: &str, group: &Group) -> String {
 }
 
 /// Ends the advice for a cluster that has been silent only briefly.
-pub(crate) const LATER_ADVICE: &str = "If it stays away for five minutes, the status says how to go on without it.";
+pub(crate) const LATER_ADVICE: &str =
+    "If it stays away for five minutes, the status says how to go on without it. `tandem dr --help` has the commands.";
 
 /// What a follower can tell of a leader that does not answer it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -485,8 +486,16 @@ impl Finder<'_> {
             "Bring {peer} back, or resume its replication. If it was restored from a disk backup, run `tandem replication keep` there. \
              To take writes without it, first make sure that it was not promoted."
         );
+        // Without the witness too, the lease is about to end, and to stop waiting for the standby would not bring writes back.
+        let election = self.assessment.election.as_ref().filter(|status| status.record.is_automatic());
+        let is_witness_lost = election.is_some_and(|status| election::witness_failure(&status.record, &status.report).is_some());
+        if group.name == PAIR_GROUP && is_witness_lost && self.seen.links.connected.is_empty() {
+            let advice = format!("Bring back {peer} or the witness. {LATER_ADVICE}");
+            self.list.add(Critical, ProblemKind::SynchronousMissing, &message, &advice);
+            return;
+        }
         if group.options.standby {
-            advice.push_str(" `tandem protect --without-standby stop` later restores the wait.");
+            advice = format!("{advice} Running `tandem protect` again, with `--without-standby stop`, later restores the wait.");
         }
         self.list.add(Critical, ProblemKind::SynchronousMissing, &message, &advice);
 
@@ -495,7 +504,8 @@ impl Finder<'_> {
         // The option of the group also holds for future indices, but the setting of an index overrides it.
         if sync.alone_after == Some(None) {
             let path = format!("/_plugins/_replication/_group/{}/_alone_after?accept_data_loss=true", segment(&group.name));
-            let words = confirmed_request("PUT", &path, r#"{"alone_after": "1s"}"#, &cost);
+            let request = || confirmed_request("PUT", &path, r#"{"alone_after": "1s"}"#, &cost);
+            let words = if group.name == PAIR_GROUP { "dr lead-alone".to_owned() } else { request() };
             self.list.command(here, &words, Some(&cost));
             indices.retain(|name| state.indices.get(*name).is_some_and(|index| index.settings.get(ALONE_AFTER.key).is_some()));
         }

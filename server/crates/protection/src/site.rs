@@ -9,7 +9,7 @@ use crate::{assess, coverage, data_loss, election, events, fitness};
 use serde::{Deserialize, Serialize};
 use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
 use tandem_api::problem::{Problem, ProblemKind};
-use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
+use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent, PAIR_GROUP};
 use tandem_api::text::{counted, quoted};
 use tandem_common::feature_level;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
@@ -66,6 +66,12 @@ pub struct SiteReport {
     /// The writes that it has given up in order to follow, and that nobody has replayed or discarded.
     #[serde(default)]
     pub(crate) set_aside_writes: u64,
+    /// Whether an operator has made it lead without the voters, who may then have elected the other cluster in good faith.
+    #[serde(default)]
+    pub(crate) was_forced: bool,
+    /// Whether automatic failover is off here, whatever the other cluster believes. It then does not rejoin by itself.
+    #[serde(default)]
+    pub(crate) is_failover_off: bool,
     /// What it can tell of a silent leader. This and the next matter only where the other cluster gets no report, so they do not travel.
     #[serde(skip)]
     pub(crate) leader_silence: Option<LeaderSilence>,
@@ -148,6 +154,8 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
         is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),
         holds_lease: assessment.leadership == Leadership::Leading && state.has_automatic_failover(group) && !is_forced,
         set_aside_writes: 0,
+        was_forced: state.leads.forced_off(&state.cluster_uuid, &group.name).is_some(),
+        is_failover_off: !state.has_automatic_failover(group),
         leader_silence: problems::leader_silence(group, seen, &assessment),
         may_give_up_peer: seen.may_give_up_peer(),
         role: match assessment.leadership {
@@ -303,6 +311,21 @@ fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, se
         let cost = format!("Deletes every retired index of {here} for good. The other cluster may have no copy of them.");
         list.add(Note, ProblemKind::RetiredIndex, &message, "Restore what you need of them, and purge the rest.");
         list.command(here, "dr undelete purge '*' --retired", Some(&cost));
+    }
+
+    if let Some(record) = state.leads.forced_off(&state.cluster_uuid, &group.name)
+        && group.name == PAIR_GROUP
+        && state.candidacy(&group.name).is_none()
+        && !group.is_followed()
+        && !group.is_replaced()
+    {
+        let message = format!("automatic failover has been off since an operator made {here} lead alone");
+        let [leader, standby, witness] = [here, group.peer.name.as_str(), record.terms.witness.name.as_str()].map(quoted);
+        let advice = format!(
+            "When all sites are back, run `tandem protect {leader} {standby} --witness {witness}`, with the names of their contexts. Add \
+             `--without-standby stop` if the pair had that."
+        );
+        list.add(Note, ProblemKind::FailoverOff, &message, &advice);
     }
 
     // The survey may be from before a promotion, and a leader's indices are of course only its own.

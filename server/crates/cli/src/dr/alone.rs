@@ -5,29 +5,32 @@ use crate::output::{Output, Page, Tone, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::replication::Group;
+use crate::words::quoted;
 use serde_json::Value;
 use std::process::ExitCode;
 use tandem_api::overview::API;
+use tandem_api::problem::ProblemKind;
 use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::{GroupJson, GroupRole};
 use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct LeadAlone {
-    /// Go on without the standby's answer. If the standby has taken over, both clusters take writes
+    /// Go on although neither the standby nor a witness answers. If the standby has taken over, both clusters take writes
     #[arg(long)]
     accept_two_leaders: bool,
     #[command(flatten)]
     consent: Consent,
 }
 
-/// A pair whose leader has answered, and does not reach its standby.
+/// A pair whose leader has answered, and does not reach its standby or waits for it in vain.
 struct Isolated<'a> {
     group: &'a str,
     leader: &'a str,
     standby: &'a str,
+    reaches_standby: bool,
     waits_for_standby: bool,
-    has_witness: bool,
+    witness: Option<&'a str>,
     has_lost_witness: bool,
 }
 
@@ -42,13 +45,14 @@ impl LeadAlone {
         let pair = Isolated::of(&status, role, api)?;
 
         let mut plan = pair.plan();
-        if !self.accept_two_leaders && !self.consent.dry_run {
+        let lacks_option = pair.risks_split_brain() && !self.accept_two_leaders;
+        if lacks_option && !self.consent.dry_run {
             let reason = format!("nothing was changed. {} Then add --accept-two-leaders", plan.warnings.join(" "));
             return Err(ErrorKind::NotConfirmed.because(reason));
         }
-        plan.name_missing(&Vec::from_iter((!self.accept_two_leaders).then(|| "--accept-two-leaders".to_owned())));
+        plan.name_missing(&Vec::from_iter(lacks_option.then(|| "--accept-two-leaders".to_owned())));
         if !self.consent.is_given(&plan, output)? {
-            return Ok(trouble_if(!self.accept_two_leaders));
+            return Ok(trouble_if(lacks_option));
         }
 
         // The lease goes last, so that a command which is interrupted in between can be repeated.
@@ -80,16 +84,23 @@ impl<'a> Isolated<'a> {
             let failover = api.command("dr failover --accept-two-leaders");
             return refuse(format!("{here} was elected, but is not promoted, and would take no writes. To promote it, run `{failover}`"));
         }
-        if standby.reachable == Some(true) {
+        let reaches_standby = standby.reachable == Some(true);
+        if reaches_standby && !status.problems.iter().any(|problem| problem.kind == ProblemKind::SynchronousMissing) {
             return refuse(format!("{here} reaches {}, so it need not lead alone", standby.name));
         }
 
         let waits_for_standby = status.replication.as_ref().is_some_and(|pair| pair.without_standby.as_deref() == Some("stop"));
-        let has_lost_witness = status.witness.as_ref().is_some_and(|witness| witness.reachable != Some(true));
+        let has_lost_witness = !reaches_standby && status.witness.as_ref().is_some_and(|witness| witness.reachable != Some(true));
         if !waits_for_standby && !has_lost_witness {
             return refuse(format!("the writes of {here} do not wait for {}, so it need not lead alone", standby.name));
         }
-        Ok(Self { group, leader: here, standby: &standby.name, waits_for_standby, has_witness: status.witness.is_some(), has_lost_witness })
+        let witness = status.witness.as_ref().filter(|_| status.failover.automatic).map(|witness| witness.name.as_str());
+        Ok(Self { group, leader: here, standby: &standby.name, reaches_standby, waits_for_standby, witness, has_lost_witness })
+    }
+
+    /// Whether the standby may lead without this cluster's knowing. While the witness renews the leader lease, it cannot.
+    fn risks_split_brain(&self) -> bool {
+        !self.reaches_standby && (self.witness.is_none() || self.has_lost_witness)
     }
 
     fn plan(&self) -> Plan {
@@ -99,21 +110,31 @@ impl<'a> Isolated<'a> {
         if self.has_lost_witness {
             plan.subject.line(&format!("{leader} reaches neither {standby} nor the witness."));
             plan.steps.push(format!("{leader} switches automatic failover off, and takes writes without a lease."));
+        } else if self.reaches_standby {
+            plan.subject.line(&format!("{standby} answers, but does not confirm the writes of {leader}."));
         } else {
             plan.subject.line(&format!("{leader} does not reach {standby}."));
         }
-        plan.warnings.push(format!("Make certain that {standby} has not taken over, or both clusters take writes."));
+
+        if self.risks_split_brain() {
+            plan.warnings.push(format!("Make certain that {standby} has not taken over, or both clusters take writes."));
+        }
+        if self.has_lost_witness {
+            plan.warnings.push(format!("If {standby} and the witness return and do not reach {leader}, {standby} takes over by itself."));
+        }
         plan.warnings.push(format!("Until {standby} has caught up, new writes are lost if {leader} is lost."));
         plan
     }
 
     fn outcome(&self) -> Page {
         let failover = if self.has_lost_witness { " and without automatic failover" } else { "" };
-        let options = [self.has_witness.then_some("--witness"), self.waits_for_standby.then_some("--without-standby stop")];
-        let options = Vec::from_iter(options.into_iter().flatten()).join(" and ");
+        let witness = self.witness.map(|name| format!(" --witness {}", quoted(name))).unwrap_or_default();
+        let wait = if self.waits_for_standby { " --without-standby stop" } else { "" };
+        let protect = format!("tandem protect {} {}{witness}{wait}", quoted(self.leader), quoted(self.standby));
+
         let mut page = Page::default();
         page.toned(Tone::Warning, &format!("{} leads alone, without a standby{failover}.", self.leader));
-        page.line(&format!("When all sites are back, run `tandem protect` again, with {options}."));
+        page.line(&format!("When all sites are back, undo it, with the names of their contexts: {protect}"));
         page
     }
 }

@@ -6,7 +6,7 @@ use crate::words::{counted, quoted};
 use crate::{context, progress};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_api::problem::{Problem, RemedyCommand, Severity};
+use tandem_api::problem::{Problem, ProblemKind, RemedyCommand, Severity};
 use tandem_api::protection::{ArchiveSummary, FailoverOutlook, LossExtent, PairReplication, ProtectionState, ProtectionStatus, Site};
 use tandem_common::{Error, Result};
 
@@ -57,6 +57,15 @@ pub(crate) fn add_headline(page: &mut Page, status: &ProtectionStatus) {
 fn page(status: &ProtectionStatus, api: &Api) -> Page {
     let mut page = Page::default();
     add_headline(&mut page, status);
+    // A witness has nothing to protect, so the summary would only alarm.
+    if let [only] = status.problems.as_slice()
+        && only.kind == ProblemKind::NoStandby
+        && only.severity == Severity::Note
+    {
+        page.line(&only.remedy.advice);
+        return page;
+    }
+
     page.gap();
     add_summary(&mut page, status);
     if !status.events.is_empty() {

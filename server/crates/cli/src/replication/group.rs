@@ -67,7 +67,7 @@ pub(super) fn add_table_with_groups(page: &mut Page, headings: &[&str], mut rows
 /// Adds the table of groups.
 pub(super) fn add_table(page: &mut Page, groups: &[Group]) {
     let headings = ["GROUP", "PEER", "STATE", ">INDICES", ">CHECKPOINT AGE", ">DELAY", "SYNCHRONOUS", "FAILOVER", "HEALTH"];
-    page.table(&headings, &groups.iter().map(row).collect::<Vec<_>>());
+    add_table_with_groups(page, &headings, groups.iter().map(row).collect());
     let notes: Vec<String> = groups.iter().flat_map(notes).collect();
     if !notes.is_empty() {
         page.gap();

@@ -81,6 +81,7 @@ async fn list(api: &Api, output: Output) -> Result<ExitCode> {
     }
     if deleted.is_empty() && retired.is_empty() {
         page.line("This cluster keeps nothing that can be restored. What a leader deletes is kept by its standby.");
+        page.line("Deleted documents come back from an archive: see `tandem archive deletions --help`.");
     }
     output.print(&Kept { deleted, retired }, &page);
     Ok(ExitCode::SUCCESS)

@@ -122,7 +122,9 @@ fn story_is_true(world: &World, status: &ProtectionStatus, writable: &[Vec<Arc<I
 
     // No time passes in the model, so the other cluster has never been silent for long.
     let has_ended = status.problems.iter().any(|problem| matches!(problem.kind, ProblemKind::NotPaired | ProblemKind::RemovalUnfinished));
-    let remedies = format!("{:?}", status.problems.iter().map(|problem| &problem.remedy).collect::<Vec<_>>());
+    // To stop waiting for a standby forces no leader.
+    let problems = status.problems.iter().filter(|problem| problem.kind != ProblemKind::SynchronousMissing);
+    let remedies = format!("{:?}", problems.map(|problem| &problem.remedy).collect::<Vec<_>>());
     let gives_up = ["dr remove", "lead-alone", "--accept-two-leaders"].iter().any(|words| remedies.contains(words));
     require(has_ended || !gives_up, &format!("advice gives up a cluster at once: {remedies}"))
 }

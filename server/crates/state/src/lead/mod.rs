@@ -82,6 +82,18 @@ impl Leads {
         Some(Candidacy { me, vote: self.votes.get(&lead.id)?, lead })
     }
 
+    /// Returns the record by which an operator has switched the failover of a group off in `me`, without the voters. They may elect the
+    /// other cluster until they hear of it. There is none once `me` has set failover up again.
+    pub fn forced_off(&self, me: &str, group: &str) -> Option<&Arc<Record>> {
+        // The cluster that makes a record is its first candidate.
+        if self.record(group).is_some_and(|record| record.contenders[0].uuid == me) {
+            return None;
+        }
+        // Switching off with a quorum is a revision, whereas force begins an epoch.
+        let is_forced = |record: &&Arc<Record>| record.holder == me && record.terms.mode == Mode::Off && record.revision == 0;
+        self.votes.values().map(|vote| &vote.record).filter(|record| record.group == group).find(is_forced)
+    }
+
     /// Rejects an operation that is not allowed while a group has failover. The operation is described by a phrase such as `be deleted`.
     ///
     /// # Errors
