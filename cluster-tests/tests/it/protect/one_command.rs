@@ -21,7 +21,7 @@ fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
     tandem(&format!("dr status --url {}", west.url().replace("127.0.0.1", "localhost"))).ends_with(1);
     let both = format!("cat {} {} > both.pem", east.ca_file().display(), west.ca_file().display());
     operator.shell(&format!("{both}; tandem dr status --url {} --cacert both.pem", west.url())).ends_with(1).says(&["wants a user"]);
-    tandem("dr status --context witness").says(&["a witness has no data"]);
+    tandem("dr status --context witness").says(&["is the witness of east and west", "Ask one of those two"]);
 
     tandem("dr drill start --prefix drill- --context west").ends_with(0).says(&["of the pair", "tandem dr drill end --context west"]);
     west.must(200, "GET", "/drill-orders/_doc/1", None);

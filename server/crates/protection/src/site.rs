@@ -154,7 +154,7 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
         is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),
         holds_lease: assessment.leadership == Leadership::Leading && state.has_automatic_failover(group) && !is_forced,
         set_aside_writes: 0,
-        was_forced: state.leads.forced_off(&state.cluster_uuid, &group.name).is_some(),
+        was_forced: state.leads.forced_off(&group.name).is_some(),
         is_failover_off: !state.has_automatic_failover(group),
         leader_silence: problems::leader_silence(group, seen, &assessment),
         may_give_up_peer: seen.may_give_up_peer(),
@@ -313,7 +313,7 @@ fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, se
         list.command(here, "dr undelete purge '*' --retired", Some(&cost));
     }
 
-    if let Some(record) = state.leads.forced_off(&state.cluster_uuid, &group.name)
+    if let Some(record) = state.leads.forced_off(&group.name)
         && group.name == PAIR_GROUP
         && state.candidacy(&group.name).is_none()
         && !group.is_followed()

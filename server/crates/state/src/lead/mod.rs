@@ -38,6 +38,10 @@ pub struct Vote {
     /// What it knows of the incarnations of the voters.
     #[serde(default, skip_serializing_if = "Acquaintance::is_empty")]
     pub acquaintance: Acquaintance,
+    /// Whether this cluster was made to lead without the voters, who may since have elected the other. The record does not keep that, because
+    /// a newer one replaces it. It ends when this cluster sets failover up again. Recorded from feature level 13.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_forced_off: bool,
 }
 
 /// The durable state of a cluster that leads a group or may take it over.
@@ -82,16 +86,9 @@ impl Leads {
         Some(Candidacy { me, vote: self.votes.get(&lead.id)?, lead })
     }
 
-    /// Returns the record by which an operator has switched the failover of a group off in `me`, without the voters. They may elect the
-    /// other cluster until they hear of it. There is none once `me` has set failover up again.
-    pub fn forced_off(&self, me: &str, group: &str) -> Option<&Arc<Record>> {
-        // The cluster that makes a record is its first candidate.
-        if self.record(group).is_some_and(|record| record.contenders[0].uuid == me) {
-            return None;
-        }
-        // Switching off with a quorum is a revision, whereas force begins an epoch.
-        let is_forced = |record: &&Arc<Record>| record.holder == me && record.terms.mode == Mode::Off && record.revision == 0;
-        self.votes.values().map(|vote| &vote.record).filter(|record| record.group == group).find(is_forced)
+    /// Returns the record of a group whose failover an operator has switched off here without the voters.
+    pub fn forced_off(&self, group: &str) -> Option<&Arc<Record>> {
+        self.votes.values().find(|vote| vote.was_forced_off && vote.record.group == group).map(|vote| &vote.record)
     }
 
     /// Rejects an operation that is not allowed while a group has failover. The operation is described by a phrase such as `be deleted`.

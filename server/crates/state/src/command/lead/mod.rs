@@ -33,6 +33,10 @@ impl LeadCommand {
         let change =
             if state.feature_level >= feature_level::INCARNATIONS { self.change.clone() } else { without_incarnations(&self.change) };
         Arc::make_mut(&mut state.leads).apply(&state.cluster_uuid, &self.id, &change)?;
+        if state.feature_level >= feature_level::REPLACED_LEADERS {
+            self.record_force(state);
+        }
+
         if let Some(name) = before.or_else(|| contended(state)) {
             self.show_in_group(state, &name);
             if unproven_follower(state, &name).is_some_and(|id| Some(id) != unproven_before) {
@@ -40,6 +44,17 @@ impl LeadCommand {
             }
         }
         Ok(())
+    }
+
+    fn record_force(&self, state: &mut ClusterState) {
+        let votes = &mut Arc::make_mut(&mut state.leads).votes;
+        match &self.change {
+            Change::ForceOff => votes.get_mut(&self.id).into_iter().for_each(|vote| vote.was_forced_off = true),
+            Change::Join(record) if record.holder == state.cluster_uuid => {
+                votes.values_mut().filter(|vote| vote.record.group == record.group).for_each(|vote| vote.was_forced_off = false);
+            }
+            _ => {}
+        }
     }
 
     /// Keeps the `failover` of the group's definition equal to the record.
