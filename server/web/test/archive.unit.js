@@ -3,7 +3,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bodyOf, describeArchive, EMPTY_FORM, placeOf, startBodyOf, startWarnings, undoOf } from "../src/archive/model.js";
+import {
+  bodyOf,
+  describeArchive,
+  EMPTY_FORM,
+  placeOf,
+  rangesOf,
+  startBodyOf,
+  startWarnings,
+  timelineAt,
+  undoOf,
+} from "../src/archive/model.js";
 
 /** @import { Status } from "../src/archive/types.js" */
 
@@ -49,4 +59,26 @@ test("a start never drops the encryption silently, and names what is given up", 
   const plan = { ...values, retention_millis: 1, key_id: "2", other_key_ids: [] };
   assert.deepEqual(startWarnings({ state: "off" }, plan), []);
   assert.equal(startWarnings({ state: "stopped", repository: "a", key_id: "1", retention_millis: 7 }, plan).length, 3);
+});
+
+test("timelines that lossless failovers have joined are one range", () => {
+  const joined = { cluster_name: "", is_live: false, restorable_from_millis: 1000, restorable_to_millis: 9000 };
+  const ranges = rangesOf([
+    { ...joined, id: "west", from_millis: 5000, to_millis: 9000 },
+    { ...joined, id: "east", from_millis: 1000, to_millis: 6000 },
+    { cluster_name: "", is_live: true, id: "copy", from_millis: 7000, to_millis: 8000 },
+    { cluster_name: "", is_live: true, id: "empty" },
+  ]);
+  assert.deepEqual(
+    ranges.map(({ from, to, timelines }) => [from, to, timelines.map(({ id }) => id)]),
+    [
+      [1000, 9000, ["east", "west"]],
+      [7000, 8000, ["copy"]],
+    ],
+  );
+  const times = ["1970-01-01T00:00:04Z", "1970-01-01T00:00:05.500Z", "latest"];
+  assert.deepEqual(
+    times.map((at) => timelineAt(ranges[0], at)),
+    ["east", "west", "west"],
+  );
 });

@@ -190,3 +190,8 @@ test("an empty cluster is offered a rejoin, and a former leader a failback", () 
   const returned = offer({ indices: { indices: [{ name: "a" }] } });
   assert.deepEqual([returned.rebuilt, returned.splits?.length], [undefined, 1]);
 });
+
+test("the page tells no story of its own while the status of a pair is too old", () => {
+  const model = following({ answers: { pair: { group: "standby" } }, errors: { pair: new Error("Its last answer is too old.") } });
+  assert.equal(summary(model).title, "Waiting for the status of the pair");
+});

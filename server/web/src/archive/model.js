@@ -6,7 +6,7 @@ import { dateTime, plural, seconds } from "../lib/format.js";
 import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
 
 /** @import { Tone } from "../ui/index.js" */
-/** @import { Event, Form, StartPlan, Status } from "./types.js" */
+/** @import { Event, Form, Range, StartPlan, Status, Timeline } from "./types.js" */
 
 export const API = "/_plugins/_archive";
 /** @type {Form} */
@@ -129,4 +129,33 @@ export function startWarnings({ key_id, repository, retention, retention_millis 
   if (plan.other_key_ids.length > 0)
     warnings.push(`Earlier timelines in ${plan.repository} need other keys: ${plan.other_key_ids.join(", ")}.`);
   return warnings;
+}
+
+/**
+ * Joins the timelines that the server gives the same restorable range.
+ *
+ * @param {Timeline[]} timelines
+ * @returns {Range[]}
+ */
+export function rangesOf(timelines) {
+  /** @type {Range[]} */
+  const ranges = [];
+  for (const timeline of timelines.toSorted((a, b) => (a.from_millis ?? 0) - (b.from_millis ?? 0))) {
+    const from = timeline.restorable_from_millis ?? timeline.from_millis;
+    const to = timeline.restorable_to_millis ?? timeline.to_millis;
+    if (from == null || to == null) continue;
+    const same = ranges.find((range) => range.from === from && range.to === to);
+    if (same) same.timelines.push(timeline);
+    else ranges.push({ from, to, timelines: [timeline] });
+  }
+  return ranges;
+}
+
+/**
+ * @param {Range} range
+ * @param {string} at a time in ISO 8601, or `latest`
+ * @returns {string} the id of the timeline that was written then
+ */
+export function timelineAt({ timelines }, at) {
+  return (timelines.findLast(({ from_millis = 0 }) => !(Date.parse(at) < from_millis)) ?? timelines[0]).id;
 }

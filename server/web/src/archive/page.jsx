@@ -14,12 +14,12 @@ import { Problems } from "../status/problems.jsx";
 import { useDialog } from "../ui/entries.jsx";
 import { Badge, Button, Empty, ErrorNote, Field, Meter, Note, Panel } from "../ui/index.js";
 import { RestoreDialog, SnapshotDialog } from "./dialogs.jsx";
-import { API, describeArchive, pathOf } from "./model.js";
+import { API, describeArchive, pathOf, rangesOf, timelineAt } from "./model.js";
 import { StartDialog } from "./start.jsx";
 import { TimeLine } from "./timeline.jsx";
 
 /** @import { Member } from "../indices/types.js" */
-/** @import { Form, Restore, Snapshot, Status, Timeline } from "./types.js" */
+/** @import { Form, Restore, Snapshot, Status } from "./types.js" */
 
 const POLL_MILLIS = 2000;
 /** For what is read from the repository, which may charge for each request. */
@@ -124,19 +124,18 @@ function Repository({ cluster, repository, running, onBegun }) {
   const [asked, setAsked] = useState(/** @type {{first: Form, timeline?: string} | undefined} */ (undefined));
   const [snapshot, setSnapshot] = useState("");
   const [limit, setLimit] = useState(PAGE_ROWS);
-  /** @type {Timeline[]} */
-  const timelines = found.data?.timelines ?? [];
+  const ranges = rangesOf(found.data?.timelines ?? []);
   /** @type {Snapshot[]} */
   const snapshots = (listed.data?.snapshots ?? []).toReversed();
-  const shown = timelines.find(({ id }) => id === (picked || found.data.chosen));
+  const shown = ranges.find(({ timelines }) => timelines.some(({ id }) => id === (picked || found.data.chosen)));
   const actions = (
     <>
-      {timelines.length > 1 && (
-        <select aria-label="Timeline" value={shown?.id ?? ""} onChange={(event) => setPicked(event.currentTarget.value)}>
+      {(ranges.length > 1 || (ranges.length > 0 && !shown)) && (
+        <select aria-label="Timeline" value={shown?.timelines[0].id ?? ""} onChange={(event) => setPicked(event.currentTarget.value)}>
           {!shown && <option value="">Choose a timeline</option>}
-          {timelines.map(({ id, cluster_name, is_live }) => (
-            <option key={id} value={id}>
-              {cluster_name}, {is_live ? "live" : "ended"}: {id}
+          {ranges.map(({ from, to, timelines }) => (
+            <option key={timelines[0].id} value={timelines[0].id}>
+              {[...new Set(timelines.map((one) => one.cluster_name))].join(" and ")}: {dateTime(from)} to {dateTime(to)}
             </option>
           ))}
         </select>
@@ -148,14 +147,15 @@ function Repository({ cluster, repository, running, onBegun }) {
     <>
       <Panel title={`Time line in ${repository}`} actions={actions}>
         <ErrorNote error={found.error ?? found.data?.problems[0]} />
-        {shown?.from_millis != null && shown.to_millis != null ? (
+        {shown ? (
           <TimeLine
-            key={shown.id}
-            {...{ cluster, repository, snapshots, round, id: shown.id, from: shown.from_millis, to: shown.to_millis }}
-            onRestore={(first) => setAsked({ first, timeline: shown.id })}
+            key={shown.timelines.map(({ id }) => id).join()}
+            {...{ cluster, repository, snapshots, round, range: shown }}
+            // In a single range the cluster finds the timeline, also for a time that is changed in the dialog.
+            onRestore={(first) => setAsked({ first, timeline: ranges.length > 1 ? timelineAt(shown, first.at) : undefined })}
           />
         ) : (
-          found.data && <Empty title={timelines.length > 1 && !shown ? "Choose a timeline" : "No time can be restored from here"} />
+          found.data && <Empty title={ranges.length > 0 ? "Choose a timeline" : "No time can be restored from here"} />
         )}
       </Panel>
       <Panel title="Snapshots">

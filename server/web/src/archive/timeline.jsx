@@ -1,5 +1,5 @@
 // @ts-check
-// The times that one timeline reaches, with its deletions and gaps, and the snapshots of its repository.
+// The times that one range of timelines reaches, with its deletions and gaps, and the snapshots of its repository.
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
@@ -9,19 +9,24 @@ import { Badge, Button, ErrorNote, Field, Note } from "../ui/index.js";
 import { describe, EMPTY_FORM, iso, pathOf, placeOf, undoOf } from "./model.js";
 
 /** @import { Member } from "../indices/types.js" */
-/** @import { Event, Form, Snapshot } from "./types.js" */
+/** @import { Event, Form, Range, Snapshot } from "./types.js" */
 
 /** Each answer reads a mark for every hour of the timeline, or more. */
 const POLL_MILLIS = 300_000;
 const PAGE_ROWS = 20;
 
 /**
- * @param {{cluster: Member, repository: string, id: string, from: number, to: number, snapshots: Snapshot[], round: number,
+ * @param {{cluster: Member, repository: string, range: Range, snapshots: Snapshot[], round: number,
  *   onRestore: (form: Form) => void}} props a change of `round` reads the events again
  */
-export function TimeLine({ cluster, repository, id, from, to, snapshots, round, onRestore }) {
+export function TimeLine({ cluster, repository, range, snapshots, round, onRestore }) {
+  const { from, to, timelines } = range;
   /** @type {(signal: AbortSignal) => Promise<{events: Event[], problems: string[]}>} */
-  const read = (signal) => cluster.get(pathOf(repository) + path`/_events?timeline=${id}&from=${from}`, { signal, timeout: 0 });
+  const read = async (signal) => {
+    const targets = timelines.map(({ id, from_millis = from }) => pathOf(repository) + path`/_events?timeline=${id}&from=${from_millis}`);
+    const answers = await Promise.all(targets.map((target) => cluster.get(target, { signal, timeout: 0 })));
+    return { events: answers.flatMap((answer) => answer.events), problems: answers.flatMap((answer) => answer.problems) };
+  };
   const { data, error } = useCurrent(read, [round], POLL_MILLIS);
   const [chosen, setChosen] = useState(Infinity);
   const [limit, setLimit] = useState(PAGE_ROWS);

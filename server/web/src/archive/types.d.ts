@@ -20,7 +20,18 @@ export type Status = {
   last_check?: Check;
 };
 
-export type Timeline = { id: string; cluster_name: string; is_live: boolean; from_millis?: number; to_millis?: number };
+export type Timeline = {
+  id: string;
+  cluster_name: string;
+  is_live: boolean;
+  from_millis?: number;
+  to_millis?: number;
+  restorable_from_millis?: number;
+  restorable_to_millis?: number;
+};
+
+/** Timelines that failovers have joined without a gap, oldest first, and the times that they reach together. */
+export type Range = { from: number; to: number; timelines: Timeline[] };
 
 /** A deletion or a gap. `before_millis` is the time to go back to. */
 export type Event = {

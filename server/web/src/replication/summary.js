@@ -28,6 +28,8 @@ import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
  * @returns {Summary}
  */
 export function summary(model) {
+  if (awaitsPairStatus(model)) return { tone: "muted", title: "Waiting for the status of the pair", text: "" };
+
   const twoLeaders = twoLeadersOf(model);
   if (twoLeaders) {
     const verdict = pairReports(model).find(({ status }) => status?.state === "split_brain");
@@ -248,4 +250,16 @@ function twoLeadersOf(model) {
     splits: toFailBack.length ? toFailBack : undefined,
     twoLeaders: { site, splits },
   };
+}
+
+/**
+ * Whether a pair has no current status. The other answers come sooner, and alone they tell of a routine failover as work for the operator.
+ *
+ * @param {Model} model
+ */
+function awaitsPairStatus({ pairs, sites, groups }) {
+  /** @param {Site} site */
+  const isUnanswered = (site) =>
+    site.answers.pair === undefined && !site.errors.pair && groups.some((group) => group.site === site && group.definition.standby);
+  return !pairs.length && sites.some((site) => site.cluster?.state === "up" && (site.answers.pair?.group || isUnanswered(site)));
 }

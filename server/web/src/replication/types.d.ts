@@ -131,6 +131,7 @@ export type Site = {
   seeds: string[];
   indices: Set<string>;
   answers: {
+    pair?: import("../status/types.js").PairStatus | null;
     remotes?: Record<string, unknown>;
     groups?: unknown;
     leases?: { indices?: Record<string, { follower_cluster: string }[]> };
