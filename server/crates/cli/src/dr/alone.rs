@@ -120,7 +120,9 @@ impl<'a> Isolated<'a> {
             plan.warnings.push(format!("Make certain that {standby} has not taken over, or both clusters take writes."));
         }
         if self.has_lost_witness {
-            plan.warnings.push(format!("If {standby} and the witness return and do not reach {leader}, {standby} takes over by itself."));
+            plan.warnings.push(format!(
+                "If {standby} and the witness return without {leader}, {standby} takes over by itself, and cannot know that it lacks writes."
+            ));
         }
         plan.warnings.push(format!("Until {standby} has caught up, new writes are lost if {leader} is lost."));
         plan
