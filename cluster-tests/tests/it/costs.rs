@@ -13,7 +13,7 @@ const INDEX: &str = "shop-1";
 const DOCUMENTS: u64 = 3_000;
 
 /// Fills one segment with about 12 MB that do not compress, and returns the size of the primary.
-fn load(node: &TestNode, replicas: u32) -> u64 {
+pub(crate) fn load(node: &TestNode, replicas: u32) -> u64 {
     let index = json!({"settings": {"number_of_replicas": replicas, "refresh_interval": -1}, "mappings": {"dynamic": false}});
     node.must(200, "PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&index));
     let word = |n: u64| format!("{:016x}", tandem_common::hash::murmur3(&n.to_le_bytes()));
@@ -199,7 +199,13 @@ fn a_restore_goes_on_after_an_outage_of_its_repository() {
     node.must(200, "PUT", "/_snapshot/backups/s?wait_for_completion=true", None);
     let before = node.bytes_read();
     node.must(200, "POST", "/_snapshot/backups/s/_restore", Some(&json!({"rename_pattern": ".+", "rename_replacement": "restored"})));
-    eventually(LIMIT, "half is read", || node.bytes_read() - before > size / 2);
+    // A restore waits for its repository only as long as it has run, and its first read takes most of the large file at once. So the outage
+    // begins when some seconds of that are through the throttle, and the small files are there.
+    let progress = || node.must(200, "GET", "/restored/_recovery", None)["restored"]["shards"][0]["index"].take();
+    eventually_seen(LIMIT, "only the rest of the large file is missing", progress, |progress| {
+        let number = |path: &str| progress.pointer(path).and_then(Value::as_u64).unwrap_or(0);
+        number("/size/recovered_in_bytes") > size / 5 && number("/files/recovered") + 1 == number("/files/total")
+    });
 
     let [mounted, away] = ["backups", "away"].map(|name| folder.path().join(name));
     std::fs::rename(&mounted, &away).unwrap();
