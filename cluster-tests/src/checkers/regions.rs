@@ -79,6 +79,15 @@ pub fn check_answers(documents: &Documents, found: &BTreeMap<String, Written>, p
         .collect()
 }
 
+/// Checks that a leader that shuts down lets go of its clients, once its successor has `taken_over`.
+pub fn check_no_write_is_held(documents: &Documents, cluster: &str, taken_over: Micros) -> Vec<Violation> {
+    const HOLD_MAX: Micros = 1_000_000;
+    let is_held =
+        |attempt: &&Attempt| attempt.cluster == cluster && attempt.span.sent < taken_over && attempt.span.answered > taken_over + HOLD_MAX;
+    let held = documents.values().flatten().filter(is_held);
+    held.map(|attempt| Violation::new(Kind::Unavailable, format!("{attempt:?} was held beyond the handover at {taken_over}"))).collect()
+}
+
 /// Checks that an epoch belongs to one cluster, and that none was claimed after a later one.
 pub fn check_claims(claims: &[Claim]) -> Vec<Violation> {
     let reigns = reigns(claims);

@@ -40,6 +40,10 @@ impl Director<'_> {
         let began = self.shared.clock.now();
         self.act(Act::ShutDown(leader));
         self.await_takeover(takeover)?;
+        // Only an in-sync standby gets a handover, and only the simulation of single nodes knows how long a response may travel.
+        if self.leader != leader && self.has_failover && !self.plan.mode.may_lose_writes() && self.plan.travel_max_millis.is_some() {
+            self.handovers.push((leader, self.shared.clock.now()));
+        }
         self.calm_periods.push(Span::new(began.saturating_sub(DISTANCE.as_micros() as u64 * 4), self.shared.clock.now()));
         Ok(())
     }

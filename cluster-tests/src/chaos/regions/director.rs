@@ -37,6 +37,8 @@ pub(super) struct Director<'a> {
     no_loss_claims: Vec<NoLoss>,
     /// The times in which nothing was broken, so that a write which was sent and applied must have been answered.
     pub(super) calm_periods: Vec<Span>,
+    /// Each leader that has handed over at its shutdown, and when its successor was seen to take writes.
+    pub(super) handovers: Vec<(Region, Micros)>,
     /// The settings of both clusters under each leader, as they first were.
     settings: BTreeMap<Region, Value>,
 }
@@ -54,6 +56,7 @@ impl<'a> Director<'a> {
             round_began: 0,
             no_loss_claims: Vec::new(),
             calm_periods: Vec::new(),
+            handovers: Vec::new(),
             settings: BTreeMap::new(),
             report: Report { counts: Counts { runs: 1, ..Counts::default() }, ..Report::default() },
         }
@@ -225,6 +228,9 @@ impl<'a> Director<'a> {
         counts.acknowledged = attempts().filter(|attempt| attempt.outcome.written().is_some()).count();
         counts.alone = attempts().filter(|attempt| attempt.is_alone && attempt.outcome.written().is_some()).count();
         counts.unknown = attempts().filter(|attempt| attempt.outcome == Outcome::Unknown).count();
+        for (leader, taken_over) in &self.handovers {
+            self.report.violations.extend(regions::check_no_write_is_held(&history.documents, leader.name(), *taken_over));
+        }
         // Leases give no guarantee with such clock jumps. A synchronous group must still lose no write.
         if self.plan.faults.contains(&Fault::ClocksWild) {
             return;

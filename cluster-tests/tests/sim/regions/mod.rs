@@ -121,7 +121,7 @@ fn assert_pair_survives(cases: &[(&str, &str, u64)]) {
 #[test]
 #[ignore = "ci"]
 fn a_write_in_flight_is_answered_at_a_block_and_at_a_shutdown() {
-    assert_pair_survives(&[("WritesBlocked", "Strict", 2), ("LeaderShutDown", "Strict", 3)]);
+    assert_pair_survives(&[("WritesBlocked", "Strict", 2), ("LeaderShutDown", "Strict", 3), ("LeaderShutDown", "Strict", 4)]);
 }
 
 #[test]

@@ -58,7 +58,10 @@ async fn hand_over_group(services: &CcrServices, context: &Context, group: &str)
         state.candidacy(group).filter(|candidacy| !candidacy.is_holder() && candidacy.record().phase == Phase::Open).map(drop)
     };
     match services.cluster.wait_for(context, is_taken).await {
-        Some(()) => log::info!(group, "the standby has taken over before the shutdown"),
+        Some(()) => {
+            services.leader_watch.mark_handed_over();
+            log::info!(group, "the standby has taken over before the shutdown");
+        }
         None => log::warn!(group, "the standby has not taken over before the shutdown"),
     }
 }

@@ -106,8 +106,9 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
             },
         };
 
-        let is_stranded = !group.is_followed() && services.leader_watch.is_rejoin_overdue(&services.cluster);
-        if clock::now() + PAUSE >= until || is_stranded || services.leader_watch.status() == LeaderStatus::Partitioned {
+        let watch = &services.leader_watch;
+        let is_stranded = !group.is_followed() && (watch.has_handed_over() || watch.is_rejoin_overdue(&services.cluster));
+        if clock::now() + PAUSE >= until || is_stranded || watch.status() == LeaderStatus::Partitioned {
             return blocker.map_or(Ok(None), |why| Err(not_done(group, &why)));
         }
         clock::sleep(PAUSE).await;

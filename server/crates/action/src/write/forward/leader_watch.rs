@@ -2,6 +2,7 @@
 //! straight from the other cluster and the witness, so it needs neither a disk nor a cluster manager.
 
 use parking_lot::{Mutex, MutexGuard};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
@@ -141,12 +142,25 @@ impl LeaderEvidence {
 
 /// The evidence of this node. A task of the failover crate keeps it current.
 #[derive(Debug, Default)]
-pub struct LeaderWatch(Mutex<LeaderEvidence>);
+pub struct LeaderWatch {
+    evidence: Mutex<LeaderEvidence>,
+    has_handed_over: AtomicBool,
+}
 
 impl LeaderWatch {
     /// Locks the evidence.
     pub fn evidence(&self) -> MutexGuard<'_, LeaderEvidence> {
-        self.0.lock()
+        self.evidence.lock()
+    }
+
+    /// Records that this node shuts down, and that the standby has taken over for that.
+    pub fn mark_handed_over(&self) {
+        self.has_handed_over.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether this node exits before it can lead or follow again, so that holding a refused request only delays its client.
+    pub fn has_handed_over(&self) -> bool {
+        self.has_handed_over.load(Ordering::Relaxed)
     }
 
     /// Returns the state of the other cluster now.

@@ -159,6 +159,7 @@ pub(super) async fn execute(
         let pause = backoff.step();
         let has_time = context.remaining() > pause
             && clock::now().saturating_duration_since(began) < patience
+            && !(is_here && services.leader_watch.has_handed_over())
             && !is_given_up(services, context, &bulk.index.name, pause);
 
         for (position, outcome) in outcomes {
