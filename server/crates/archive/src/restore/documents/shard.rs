@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::write::replay::{self, ConditionalWrite, ReplayRequest};
-use tandem_common::env::clock;
+use tandem_common::env::{clock, memory};
 use tandem_common::{Context, Error, ErrorClass, HistoryId, IndexUuid, Result, SeqNo, Subject, blocking};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
@@ -26,8 +26,9 @@ use tandem_state::IndexMetadata;
 use tandem_state::archive::KeyText;
 use tokio::sync::Mutex;
 
-/// How many deletes are decided at a time. Each takes 32 bytes.
-const CANDIDATES_MAX: usize = 1 << 21;
+/// The deletes that are decided at a time may take this part of the node's memory. Each further pass reads all operations again, with the
+/// documents that earlier passes have restored, so a large shard needs few passes.
+const MEMORY_PART: u64 = 16;
 /// A batch of writes ends at one of these bounds.
 const BATCH_DOCUMENTS_MAX: usize = 1_000;
 const BATCH_BYTES_MAX: usize = 4 << 20;
@@ -190,11 +191,12 @@ impl<'a> ShardRestore<'a> {
     /// Collects the deletes above `after`, and returns them with the last operation that it has looked at.
     #[tandem_common::boxed]
     async fn next_candidates(&mut self, after: SeqNo, end: SeqNo) -> Result<(Candidates, SeqNo)> {
+        let candidates_max = (memory::total() / MEMORY_PART) as usize / size_of::<Candidate>();
         let mut deletes = Vec::new();
         let mut last = after;
-        while last < end && deletes.len() < CANDIDATES_MAX {
+        while last < end && deletes.len() < candidates_max {
             for operation in self.reader.read(last.next()).await? {
-                if operation.seq_no > end || deletes.len() >= CANDIDATES_MAX {
+                if operation.seq_no > end || deletes.len() >= candidates_max {
                     break;
                 }
                 last = operation.seq_no;
