@@ -26,7 +26,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 pub(crate) struct Ran {
     code: Option<i32>,
     pub(crate) printed: String,
-    errors: String,
+    pub(crate) errors: String,
 }
 
 impl Ran {

@@ -1,12 +1,12 @@
 //! The status tells one true story at both clusters, through a failover, a rejoin and a switchover.
 
 use super::operator::Operator;
-use super::{Clusters, LIMIT, PROTECTION, wait_until_leading, write};
+use super::{Clusters, LIMIT, PROTECTION, set, wait_until_leading, write};
 use crate::cli::at;
 use serde_json::{Value, json};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually, eventually_seen};
 
@@ -127,4 +127,72 @@ fn the_headline_names_the_phase_and_no_advice_is_destructive() {
         operator.wait_until_protected();
     });
     assert_true_and_harmless(&switchover);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_rejoin_that_copies_an_index_shows_its_progress() {
+    const RATE: &str = "indices.recovery.max_bytes_per_sec";
+    let mut clusters = Clusters::start(|_| ());
+    let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
+    let Clusters { east, west, .. } = &mut clusters;
+    set(east, &json!({RATE: "100kb", "plugins.replication.follower.index.recovery.chunk_size": "1mb"}));
+    east.kill();
+    wait_until_leading(&west.client());
+    crate::costs::load(west, 0);
+
+    // One of the two shards needs no copy, so anything above a half is progress of the other.
+    east.restart();
+    let percent = |status: &Value| -> Option<u8> {
+        status["headline"].as_str()?.strip_prefix("east is rejoining: ")?.split_once(" %. west took over ")?.0.parse().ok()
+    };
+    let read = || west.must(200, "GET", &format!("{PROTECTION}/_status"), None);
+    let status = eventually_seen(LIMIT, "a part is copied", read, |status| matches!(percent(status), Some(51..99)));
+    assert!(status["headline"].as_str().unwrap().ends_with("No acknowledged write was lost. Nothing to do."), "{status}");
+    assert_true_and_harmless(&[status]);
+
+    set(east, &json!({RATE: null}));
+    operator.wait_until_protected();
+}
+
+#[test]
+#[ignore = "nightly"]
+fn advice_to_give_a_lost_site_up_comes_after_five_minutes() {
+    const FIVE_MINUTES: Duration = Duration::from_secs(300);
+    let [mut one, mut other] = [(); 2].map(|()| Clusters::start(|_| ()));
+    for clusters in [&one, &other] {
+        Operator::protecting(clusters, "--witness witness --without-standby stop");
+    }
+
+    // A leader is left of one pair, and a standby of the other.
+    let lost = Instant::now();
+    for node in [&mut one.witness, &mut one.west, &mut other.witness, &mut other.east] {
+        node.kill();
+    }
+    let mut due = vec![(&one.east, "dr lead-alone"), (&one.east, "replace it"), (&other.west, "dr failover --accept-two-leaders")];
+    eventually(FIVE_MINUTES + LIMIT, "the advice to give up", || {
+        std::thread::sleep(Duration::from_secs(1));
+        due.retain(|(node, advice)| {
+            let text = node.must(200, "GET", &format!("{PROTECTION}/_status"), None).to_string();
+            assert!(lost.elapsed() >= FIVE_MINUTES || DESTRUCTIVE.iter().all(|words| !text.contains(words)), "{text}");
+            !text.contains(advice)
+        });
+        due.is_empty()
+    });
+}
+
+#[test]
+fn a_pause_and_a_resume_speak_of_the_pair() {
+    let clusters = Clusters::start(|_| ());
+    Operator::protecting(&clusters, "--without-standby stop");
+    for (words, code, expected) in [
+        ("pause orders", 1, "[orders] belongs to the pair"),
+        ("pause --all", 0, "the replication of the pair is paused"),
+        ("resume --all --dry-run", 0, "Resume the pair."),
+        ("resume --all", 0, "the replication of the pair is resumed"),
+    ] {
+        let ran = at(&clusters.west, &format!("replication {words}")).ends_with(code);
+        ran.says(&[expected]);
+        assert!(!format!("{}{}", ran.printed, ran.errors).contains("group"), "{}{}", ran.printed, ran.errors);
+    }
 }

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use tandem_api::replication::{GroupRole, ReplicationState, ResumedJson};
+use tandem_common::wording::{PAIR_GROUP, as_pair};
 use tandem_common::{Error, Result, join_all};
 
 /// How many indices are changed at once.
@@ -70,8 +71,8 @@ impl Pause {
             } else {
                 if group.status.tandem.synchronous.is_some() {
                     crate::complain(&format!(
-                        "the group {} is synchronous: until it is resumed, its leader refuses writes, or falls back to asynchronous replication if it may",
-                        group.name
+                        "{} is synchronous: until it is resumed, its leader refuses writes, or falls back to asynchronous replication if it may",
+                        group_label(&group.name)
                     ));
                 }
                 outcomes.call_group::<IgnoredAny>(api, group, "_pause", &body, "is paused").await;
@@ -90,14 +91,14 @@ impl Resume {
         let group_names: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
         let mut plan = Plan { fields: json!({"indices": paused, "groups": group_names}), ..Plan::default() };
         plan.steps.extend((!paused.is_empty()).then(|| format!("Resume {}.", listed(&paused))));
-        plan.steps.extend(group_names.iter().map(|name| format!("Resume the group {name}.")));
+        plan.steps.extend(group_names.iter().map(|name| format!("Resume {}.", group_label(name))));
         if plan.steps.is_empty() {
             plan.steps.push("Nothing: no follower is paused.".to_owned());
         } else if self.force {
             plan.steps.push("Use a delta resync if the leader's history is gone or has diverged.".to_owned());
             plan.warnings.push("Documents that the leader lacks are dropped here, and kept for `tandem dr lost-writes`.".to_owned());
             for group in groups.iter().filter(|group| group.delay().is_some()) {
-                plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group.name));
+                plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group_label(&group.name)));
             }
         }
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
@@ -162,6 +163,16 @@ impl Stop {
 
 fn key_of(group: &Group) -> String {
     format!("{GROUP}{}", group.name)
+}
+
+/// Returns what people call a replication group.
+fn group_label(name: &str) -> String {
+    if name == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {name}") }
+}
+
+/// Returns what people read for the key of an outcome.
+fn subject_of(key: &str) -> &str {
+    if key.strip_prefix(GROUP) == Some(PAIR_GROUP) { "the replication of the pair" } else { key }
 }
 
 fn with_same_body<'a>(indices: &[&'a str], body: &Value) -> Vec<(&'a str, Value)> {
@@ -250,14 +261,17 @@ impl Outcomes {
 
     /// Each failure as `index: reason`.
     fn failures(&self) -> Vec<String> {
-        self.indices.iter().filter_map(|(index, outcome)| Some(format!("{index}: {}", outcome["error"].as_str()?))).collect()
+        self.indices
+            .iter()
+            .filter_map(|(index, outcome)| Some(format!("{}: {}", subject_of(index), as_pair(outcome["error"].as_str()?))))
+            .collect()
     }
 
     /// Prints a line for each index. The exit code is 1 if any has failed.
     pub(super) fn print(&self, output: Output) -> ExitCode {
         let (mut page, failures) = (Page::default(), self.failures());
         for (index, result) in self.indices.iter().filter_map(|(index, outcome)| Some((index, outcome["result"].as_str()?))) {
-            page.line(&format!("{index} {result}"));
+            page.line(&format!("{} {result}", subject_of(index)));
         }
         failures.iter().for_each(|failure| page.toned(Tone::Bad, failure));
         page.append(&self.notes);

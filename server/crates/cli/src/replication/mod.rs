@@ -40,6 +40,7 @@ use std::process::ExitCode;
 use tandem_api::client::if_permitted;
 use tandem_api::overview::API;
 use tandem_api::replication::{RuleJson, RulesJson};
+use tandem_common::wording::PAIR_GROUP;
 use tandem_common::{Error, Result, pattern};
 use tandem_state::streams::split_backing_name;
 
@@ -169,6 +170,9 @@ impl Selection {
         followers.retain(|follower| patterns.iter().any(|pattern| matches(pattern, &follower.index)));
         followers.retain(|follower| !groups.iter().any(|group| follower.group() == Some(group.name.as_str())));
         match followers.iter().find_map(|follower| Some((&follower.index, follower.group()?))) {
+            Some((index, PAIR_GROUP)) => Err(Error::illegal_argument(format!(
+                "[{index}] belongs to the pair, whose indices are paused and resumed together, with --all, and promoted by `tandem dr failover`"
+            ))),
             Some((index, group)) => Err(Error::illegal_argument(format!(
                 "[{index}] belongs to a group, which is paused, resumed and promoted as one: --group {}",
                 words::quoted(group)
