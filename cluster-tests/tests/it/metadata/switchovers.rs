@@ -108,7 +108,7 @@ fn a_switchover_ends_protected_while_the_witness_is_down() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "ci"]
 fn a_cluster_with_a_full_disk_hands_over_to_a_leader_that_takes_writes_and_does_not_take_the_lead_back() {
     let regions = protected(|east, _| drop(create_shards(east, 1)));
     let [east, west] = &regions.sides;

@@ -32,6 +32,11 @@ impl ClusterState {
         let switchover = self.operations.all.iter().rfind(|operation| {
             matches!(operation.kind, Kind::Switchover | Kind::Failback) && operation.scope.group() == Some(&group.name)
         })?;
+        // Such a switchover is how writers resume, and its plan has warned that their writes are acknowledged alone.
+        if switchover.report.is_leader_full {
+            return None;
+        }
+
         let (since_millis, timeout) = match switchover.outcome {
             None => (promotion.at_millis, REVERSAL_TIMEOUT),
             Some(Outcome::Done) => (switchover.ended_millis.unwrap_or(promotion.at_millis), JOIN_TIMEOUT),

@@ -175,6 +175,9 @@ pub struct Report {
     pub write_indices: BTreeMap<String, String>,
     /// Outside groups, the report of the promotion.
     pub promotion: Option<serde_json::Value>,
+    /// Whether the leader has said before a switchover that its disk is full, so that it will not be in sync afterwards.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_leader_full: bool,
 }
 
 /// A user's consent to one handover.
