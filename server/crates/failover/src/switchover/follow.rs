@@ -4,12 +4,13 @@ use super::Attempt;
 use crate::admin::{self, GroupRequest};
 use crate::observe::readiness;
 use crate::peers::calls::CALL_LIMIT;
+use crate::peers::split_brain;
 use crate::{election, peers};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_api::protection::ReplicaState;
 use tandem_cluster::ClusterService;
-use tandem_common::{Context, Error, Result, Settings, join_in_batches};
+use tandem_common::{Context, Error, Result, Settings, join_in_batches, log};
 use tandem_following::CcrServices;
 use tandem_following::api::{self, StartRequest};
 use tandem_following::rules::{self, RuleRequest};
@@ -165,6 +166,14 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
     let mut lags = replicas.0.iter().filter_map(|(index, replica)| Some((index, replica.lag?)));
     if let Some((index, lag)) = lags.find(|(_, lag)| lag.operations > 0 && lag.seconds > CLOSE_SECONDS) {
         return Ok(Attempt::Waiting(format!("[{index}] is {} operations behind", lag.operations)));
+    }
+
+    // The leader would show a split brain that has ended until its next comparison, which may come after a client has seen this end.
+    if matches!(operation.kind, Kind::Rejoin | Kind::Failback)
+        && state.promotions.splits_with(&operation.peer).next().is_some()
+        && let Err(error) = split_brain::compare(services, &operation.alias).await
+    {
+        log::debug!(id = operation.id, %error, "the end of a split was not reported");
     }
 
     Ok(Attempt::Done(Some(Report { resynced: resynced(&services.cluster.state(), operation), ..operation.report.clone() })))
