@@ -169,7 +169,7 @@ fn advice_to_give_a_lost_site_up_comes_after_five_minutes() {
     for node in [&mut one.witness, &mut one.west, &mut other.witness, &mut other.east] {
         node.kill();
     }
-    let mut due = vec![(&one.east, "dr lead-alone"), (&one.east, "replace it"), (&other.west, "dr failover --accept-two-leaders")];
+    let mut due = vec![(&one.east, "dr lead-alone"), (&one.east, "replace it"), (&other.west, "--to west --accept-two-leaders")];
     eventually(FIVE_MINUTES + LIMIT, "the advice to give up", || {
         std::thread::sleep(Duration::from_secs(1));
         due.retain(|(node, advice)| {

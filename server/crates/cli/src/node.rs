@@ -9,6 +9,7 @@ use std::process::ExitCode;
 use tandem_cluster::offline::StoredMetadata;
 use tandem_common::env::fs::{self, File};
 use tandem_common::env::user::{self, User};
+use tandem_common::wording::group_label;
 use tandem_common::{Error, NodeId, Result};
 use tandem_config::Config;
 use tandem_state::{ClusterState, FEATURE_LEVEL, ShardRouting};
@@ -153,9 +154,12 @@ fn bootstrap_plan(inventory: &Inventory, state: &ClusterState, node: &NodeId) ->
         let name = &group.name;
         let peer = &group.peer.name;
         warnings.push(if group.is_followed() {
-            format!("The group {name} is out of sync until it has caught up with {peer}.")
+            format!("This cluster is out of sync in {} until it has caught up with {peer}.", group_label(name))
         } else {
-            format!("The group {name} takes no writes here. Fail over to {peer}, or accept the loss with `tandem replication keep`.")
+            format!(
+                "This cluster takes no writes to {}. Fail over to {peer}, or accept the loss with `tandem replication keep`.",
+                group_label(name)
+            )
         });
     }
     if !state.leads.votes.is_empty() {

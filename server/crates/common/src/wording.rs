@@ -9,6 +9,11 @@ const AUTOMATIC: &str = "AutoPaused: ";
 /// The replication group that `tandem protect` makes. People know it as the pair.
 pub const PAIR_GROUP: &str = "standby";
 
+/// Returns what people call a replication group.
+pub fn group_label(name: &str) -> String {
+    if name == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {name}") }
+}
+
 /// Rewords a text of the routes that a pair shares with other replication groups. Nothing may decide by the result.
 pub fn as_pair(text: &str) -> String {
     let phrases = ["the replication group", "replication group", "the group", "group"];

@@ -3,6 +3,7 @@
 use super::facts::Facts;
 use super::{Report, Severity};
 use tandem_api::text::{counted, listed, quoted};
+use tandem_common::wording::group_label;
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     for group in &facts.replication.groups {
@@ -10,9 +11,8 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         for (key, indices) in suspects.into_iter().flat_map(|suspects| suspects.iter()) {
             let indices: Vec<&str> = indices.iter().map(String::as_str).collect();
             let message = format!(
-                "a change of leader before release 0.13 may have carried the override of {key} in the group {} to both clusters. \
-                 Check {}: {}",
-                group.name,
+                "a change of leader before release 0.13 may have carried the override of {key} in {} to both clusters. Check {}: {}",
+                group_label(&group.name),
                 counted(indices.len() as u64, "index"),
                 listed(&indices)
             );

@@ -4,12 +4,13 @@ use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use tandem_api::replication::{OperationKind, OperationState, StepName};
 use tandem_api::text::quoted;
+use tandem_common::wording::group_label;
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     for group in &facts.replication.groups {
         let name = &group.name;
         for (index, why) in group.missing().filter(|(index, _)| facts.health["indices"][*index].is_null()) {
-            report.add(Warning, "missing_index", format!("the group {name} was promoted without {index}: {why}"));
+            report.add(Warning, "missing_index", format!("{} was promoted without {index}: {why}", group_label(name)));
             report.advise("Make it again, or take it from the former leader, which retires it when it follows.");
         }
         for index in group.held_deletions() {
@@ -18,7 +19,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
             report.add(
                 Warning,
                 "held_deletion",
-                format!("the leader has deleted {index}; the group {name} deletes it after its delay of {delay}"),
+                format!("the leader has deleted {index}; {} deletes it after its delay of {delay}", group_label(name)),
             );
             report.advise("If that was a mistake, open it here as it was before:");
             report.command(&format!("replication promote {word} --group {} --before-deletion-of {word}", quoted(name)));

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_api::client::segment;
 use tandem_api::text::{counted, listed, quoted};
 use tandem_api::untyped::{entries, items, number, text, texts};
+use tandem_common::wording::group_label;
 
 const ALLOCATION: &str = "cluster.routing.allocation.enable";
 
@@ -155,8 +156,8 @@ fn advise_fewer_replicas(indices: &[&str], facts: &Facts, report: &mut Report) {
         let Some(wanted) = wanted.max() else { continue };
         // With a fixed number, the cluster would get no replicas when it grows.
         report.advise(&format!(
-            "All followers in the group {} then get as many replicas as fit, up to {wanted}. {} keeps its own.",
-            group.name,
+            "All followers in {} then get as many replicas as fit, up to {wanted}. {} keeps its own.",
+            group_label(&group.name),
             group.peer()
         ));
         report.command(&format!("replication group edit {} --setting index.auto_expand_replicas=0-{wanted}", quoted(&group.name)));

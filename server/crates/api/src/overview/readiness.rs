@@ -3,6 +3,7 @@
 use crate::protection::PAIR_GROUP;
 use crate::replication::{FindingsJson, GroupReadinessJson, ProblemJson, ReadinessJson, StandbyReadinessJson};
 use crate::text::listed;
+use tandem_common::wording::group_label;
 
 /// What `_readiness` has found about a leader, or about one of its groups.
 #[derive(Clone, Copy, Debug)]
@@ -81,7 +82,7 @@ impl StandbyReadinessJson {
 }
 
 fn only_in_standby(group: &str, indices: &[String]) -> Option<String> {
-    (!indices.is_empty()).then(|| format!("indices exist only in the standby of the group {group}: {}", listed(indices)))
+    (!indices.is_empty()).then(|| format!("indices exist only in the standby of {}: {}", group_label(group), listed(indices)))
 }
 
 fn reasons(problems: &[ProblemJson]) -> String {

@@ -3,6 +3,7 @@
 use crate::replication::SplitJson;
 use crate::text::{listed, quoted};
 use std::collections::BTreeMap;
+use tandem_common::wording::group_label;
 
 /// A group, or the indices with one other cluster, that both clusters take writes to.
 #[derive(Debug)]
@@ -26,7 +27,7 @@ impl<'a> TwoLeaders<'a> {
 
     /// Says who takes writes to what.
     pub fn sentence(&self) -> String {
-        let what = self.group.map_or_else(|| listed(&self.names()), |name| format!("the group {name}"));
+        let what = self.group.map_or_else(|| listed(&self.names()), group_label);
         let promoted = if self.is_promoted_here { "this cluster" } else { self.peer };
         format!("split brain, two leaders: this cluster and {} both take writes to {what}, since {promoted} was promoted", self.peer)
     }

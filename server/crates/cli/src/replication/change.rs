@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use tandem_api::replication::{GroupRole, ReplicationState, ResumedJson};
-use tandem_common::wording::{PAIR_GROUP, as_pair};
+use tandem_common::wording::{PAIR_GROUP, as_pair, group_label};
 use tandem_common::{Error, Result, join_all};
 
 /// How many indices are changed at once.
@@ -163,11 +163,6 @@ impl Stop {
 
 fn key_of(group: &Group) -> String {
     format!("{GROUP}{}", group.name)
-}
-
-/// Returns what people call a replication group.
-fn group_label(name: &str) -> String {
-    if name == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {name}") }
 }
 
 /// Returns what people read for the key of an outcome.

@@ -11,6 +11,7 @@ use tandem_api::overview::ReadinessSubject;
 use tandem_api::replication::{FindingsJson, GroupReadinessJson, ReadinessJson, RetiredNameJson, StandbyReadinessJson};
 use tandem_api::text::non_negative;
 use tandem_common::Result;
+use tandem_common::wording::group_label;
 
 /// How long the plan of a promotion waits for the readiness. An outage is no time for more.
 const PLAN_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -56,7 +57,7 @@ fn page(subjects: &[ReadinessSubject<'_>], standbys: &[StandbyReadinessJson], re
         let StandbyReadinessJson { group, cluster_name, .. } = standby;
         match standby.describe_not_ready() {
             Some(trouble) => page.toned(Tone::Warning, &trouble),
-            None => page.line(&format!("This cluster leads the group {group}, and {cluster_name} is ready to take its place.")),
+            None => page.line(&format!("This cluster leads {}, and {cluster_name} is ready to take its place.", group_label(group))),
         }
         if let Some(stranded) = standby.describe_only_in_standby() {
             page.toned(Tone::Warning, &stranded);
@@ -94,7 +95,7 @@ fn add_findings(page: &mut Page, subject: &ReadinessSubject<'_>) {
 pub(crate) fn readiness_lines(response: &ReadinessJson) -> Vec<String> {
     let mut lines = Vec::new();
     for subject in response.subjects() {
-        let name = subject.group_name().map_or_else(|| subject.findings.leader_alias.clone(), |name| format!("the group {name}"));
+        let name = subject.group_name().map_or_else(|| subject.findings.leader_alias.clone(), group_label);
         if !subject.findings.reachable {
             lines.extend(missing(subject));
         } else if !subject.findings.problems.is_empty() {

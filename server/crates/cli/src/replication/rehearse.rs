@@ -13,6 +13,7 @@ use tandem_api::protection::PAIR_GROUP;
 use tandem_api::replication::{BranchActivityJson, RehearsalJson, RehearsalState, RehearsalsJson, WouldHaveLostJson};
 use tandem_api::text::non_negative;
 use tandem_common::Result;
+use tandem_common::wording::group_label;
 
 /// How much longer than the timeout of a rehearsal its response may take.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(60);
@@ -187,19 +188,15 @@ fn overview(all: &RehearsalsJson) -> Page {
         super::group::add_table_with_groups(&mut page, &["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], rows);
     }
     for one in &all.schedules {
-        page.line(&format!("The next drill of {} is at {}.", subject(&one.group), one.next_at));
+        page.line(&format!("The next drill of {} is at {}.", group_label(&one.group), one.next_at));
     }
     page
-}
-
-fn subject(group: &str) -> String {
-    if group == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {group}") }
 }
 
 fn report(one: &RehearsalJson) -> Page {
     let mut page = Page::default();
     let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
-    let subject = subject(&one.group);
+    let subject = group_label(&one.group);
     page.line(&format!("Drill {} of {subject}, led by {}: {}", one.id, one.leader, one.status));
     page.line(&format!("Started at {}{by}.", one.started_at));
     if let Some(took) = one.opened_in_millis
