@@ -15,6 +15,7 @@ use tandem_common::feature_level;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::groups::{Group, HELD_PREFIX};
 use tandem_state::operations::Kind;
+use tandem_state::promotions::Cause;
 use tandem_state::{ClusterState, DiskLevel};
 
 /// One cluster's half of the status of a pair. It travels between releases, so a new field needs a default.
@@ -136,7 +137,7 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
     } else {
         data_loss::is_vouched_for(state, group)
     };
-    let is_forced = assessment.election.as_ref().is_some_and(|status| status.is_forced);
+    let is_forced = assessment.election.as_ref().is_some_and(|status| status.is_forced) || may_overlap_lease(state, group, seen.now_millis);
     let switchover = state.operations.running().find(|operation| {
         operation.scope.group() == Some(&group.name) && matches!(operation.kind, Kind::Switchover | Kind::Failback | Kind::Handover)
     });
@@ -179,6 +180,17 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
         problems: list.found,
         events: events::leader_changes(state, group),
     }
+}
+
+/// Whether an operator has promoted this cluster less than a lease ago. If that was forced, the other cluster may still have its own lease,
+/// although the voters already renew this one.
+fn may_overlap_lease(state: &ClusterState, group: &Group, now_millis: i64) -> bool {
+    let Some(record) = state.leads.record(&group.name) else { return false };
+    let promotion = state.promotions.history.iter().rfind(|promotion| promotion.group.as_ref() == Some(&group.name));
+    promotion.is_some_and(|promotion| {
+        promotion.occasion.cause == Cause::Promote
+            && u128::from(now_millis.abs_diff(promotion.at_millis)) < record.terms.binding().as_millis()
+    })
 }
 
 /// Returns the mean progress of the standby's shards, while one of them copies. A shard that has not begun counts as empty.

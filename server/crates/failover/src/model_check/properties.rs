@@ -117,7 +117,11 @@ fn story_is_true(world: &World, status: &ProtectionStatus, writable: &[Vec<Arc<I
     if let Some(standby) = status.standby.as_ref().filter(|site| site.reachable == Some(false) && site.takes_writes == Some(false)) {
         let site = usize::from(standby.name == NAMES[1]);
         let is_forced = world.sites[site].leads.groups.values().any(|lead| lead.is_forced);
-        require(is_forced || writable[site].is_empty(), "a silent cluster that is called fenced takes writes")?;
+        // The old holder cannot know of a forced promotion before its next renewal, even if the witness has stored it.
+        let is_news = world.is_forced
+            && !world.is_settled
+            && world.record(site).map(|own| own.epoch) > world.record(other(site)).map(|old| old.epoch);
+        require(is_forced || is_news || writable[site].is_empty(), "a silent cluster that is called fenced takes writes")?;
     }
 
     // No time passes in the model, so the other cluster has never been silent for long.
