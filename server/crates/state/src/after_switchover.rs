@@ -32,7 +32,7 @@ impl ClusterState {
         let switchover = self.operations.all.iter().rfind(|operation| {
             matches!(operation.kind, Kind::Switchover | Kind::Failback) && operation.scope.group() == Some(&group.name)
         })?;
-        // Such a switchover is how writers resume, and its plan has warned that their writes are acknowledged alone.
+        // Such a switchover is how writers resume, and no wait brings the former leader in sync.
         if switchover.report.is_leader_full {
             return None;
         }

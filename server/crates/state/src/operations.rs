@@ -175,7 +175,7 @@ pub struct Report {
     pub write_indices: BTreeMap<String, String>,
     /// Outside groups, the report of the promotion.
     pub promotion: Option<serde_json::Value>,
-    /// Whether the leader has said before a switchover that its disk is full, so that it will not be in sync afterwards.
+    /// Whether the old leader of a switchover had a full disk when it stopped its writes, so that it will not be in sync afterwards.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_leader_full: bool,
 }

@@ -214,6 +214,9 @@ pub(crate) struct Status {
     pub(crate) is_ready: bool,
     /// Whether it has ended before any index was promoted.
     pub(crate) is_abandoned: bool,
+    /// Whether the old leader had a full disk when it stopped its writes. Release 0.12 does not tell.
+    #[serde(default)]
+    pub(crate) is_leader_full: bool,
 }
 
 /// Calls the cluster `peer`, which must be the one that the connection reaches. All calls are idempotent.

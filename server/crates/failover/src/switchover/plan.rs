@@ -146,12 +146,7 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
         }
         match switch::ask_to_hand_over(services, context, &operation).await {
             Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => warnings.push(("no_consent", error.to_string())),
-            checked => {
-                // A plan gets a status only as the warning of a full disk.
-                let full_disk = checked?.map(|status| ("leader", status.detail));
-                operation.report.is_leader_full = full_disk.is_some();
-                warnings.extend(full_disk);
-            }
+            checked => warnings.extend(checked?.map(|status| ("leader", status.detail))),
         }
 
         if request.dry_run && !operation.steps.contains(&Step::Follow) {

@@ -124,7 +124,7 @@ async fn answer(
                 handover::begin(services, context, state, caller, *asked).await?;
             }
             calls::BeginHandover::reply(&match id.is_empty() {
-                true => warning.map(|detail| Status { outcome: None, detail, is_ready: false, is_abandoned: false }),
+                true => warning.map(|detail| Status { outcome: None, detail, is_ready: false, is_abandoned: false, is_leader_full: true }),
                 false => Some(status(&services.cluster.state(), caller, &id)?),
             })
         }
@@ -177,5 +177,6 @@ fn status(state: &ClusterState, caller: &Peer, id: &str) -> Result<Status> {
         _ => operation.has_done(Step::Promote) || (operation.outcome.is_some() && switch::is_promoted(state, operation)),
     };
     let is_abandoned = operation.kind != Kind::Handover && switch::is_abandoned(state, operation);
-    Ok(Status { outcome: operation.outcome.clone(), detail: operation.detail.clone(), is_ready, is_abandoned })
+    let is_leader_full = operation.report.is_leader_full;
+    Ok(Status { outcome: operation.outcome.clone(), detail: operation.detail.clone(), is_ready, is_abandoned, is_leader_full })
 }

@@ -71,7 +71,7 @@ pub(super) async fn stop_writes(services: &CcrServices, context: &Context, opera
     let status = ask_to_hand_over(services, context, operation).await?.ok_or_else(|| Error::internal("a switchover has not begun"))?;
     refuse_ended(operation, &status)?;
     Ok(if status.is_ready {
-        Attempt::Done(None)
+        Attempt::Done(Some(Report { is_leader_full: status.is_leader_full, ..operation.report.clone() }))
     } else {
         Attempt::Waiting(format!("[{}] finishes the writes in flight", operation.peer.name))
     })
