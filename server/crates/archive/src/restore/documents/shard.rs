@@ -192,7 +192,7 @@ impl<'a> ShardRestore<'a> {
     #[tandem_common::boxed]
     async fn next_candidates(&mut self, after: SeqNo, end: SeqNo) -> Result<(Candidates, SeqNo)> {
         let candidates_max = (memory::total() / MEMORY_PART) as usize / size_of::<Candidate>();
-        let mut deletes = Vec::new();
+        let mut deletes = Vec::with_capacity(candidates_max.min((end.0 - after.0) as usize));
         let mut last = after;
         while last < end && deletes.len() < candidates_max {
             for operation in self.reader.read(last.next()).await? {
