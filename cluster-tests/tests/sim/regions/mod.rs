@@ -110,7 +110,9 @@ fn assert_pair_survives(cases: &[(&str, &str, u64)]) {
     let positions: Vec<u64> = (0..cases.len() as u64).collect();
     let outcomes = children::in_turn(&positions, |position| {
         let (fault, mode, seed) = cases[position as usize];
-        let plan = json!({"nodes": [1, 1], "is_pair": true, "forwards": true, "heals_last": false, "mode": mode, "faults": [fault]});
+        let plan = json!({
+            "nodes": [1, 1], "travel_max_millis": 60, "is_pair": true, "forwards": true, "heals_last": false, "mode": mode, "faults": [fault],
+        });
         let child = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan.to_string())]);
         (!child.wrong.is_empty()).then(|| format!("{PLAN_VARIABLE}='{plan}' {}", child.told()))
     });
