@@ -15,6 +15,8 @@ pub struct Attempt {
     pub outcome: Outcome,
     /// The answer warned that the follower lacks the write.
     pub is_alone: bool,
+    /// False if the connection failed, or the client gave up.
+    pub has_response: bool,
 }
 
 /// The requests for one document. All but the last had an unknown outcome, and only a `create` is repeated.
@@ -84,7 +86,8 @@ pub fn check_no_write_is_held(documents: &Documents, cluster: &str, taken_over: 
     const HOLD_MAX: Micros = 1_000_000;
     let is_held =
         |attempt: &&Attempt| attempt.cluster == cluster && attempt.span.sent < taken_over && attempt.span.answered > taken_over + HOLD_MAX;
-    let held = documents.values().flatten().filter(is_held);
+    // A request to a node that has just exited may wait for its timeout.
+    let held = documents.values().flatten().filter(|attempt| attempt.has_response).filter(is_held);
     held.map(|attempt| Violation::new(Kind::Unavailable, format!("{attempt:?} was held beyond the handover at {taken_over}"))).collect()
 }
 
@@ -136,7 +139,8 @@ mod tests {
     const ACKNOWLEDGED: Outcome = Outcome::Acknowledged(FIRST);
 
     fn document(outcomes: &[Outcome], span: Span) -> Documents {
-        let attempts = outcomes.iter().map(|outcome| Attempt { cluster: "east", span, outcome: *outcome, is_alone: false });
+        let attempts =
+            outcomes.iter().map(|outcome| Attempt { cluster: "east", span, outcome: *outcome, is_alone: false, has_response: true });
         Documents::from([("a".to_owned(), attempts.collect())])
     }
 

@@ -189,7 +189,8 @@ impl Writer<'_> {
         let is_alone =
             response.as_ref().is_some_and(|response| response.header("warning").is_some_and(|text| text.contains("acknowledged without")));
         let mut history = self.shared.history();
-        history.documents.entry(self.id.clone()).or_default().push(Attempt { cluster: self.region.name(), span, outcome, is_alone });
+        let attempt = Attempt { cluster: self.region.name(), span, outcome, is_alone, has_response: response.is_some() };
+        history.documents.entry(self.id.clone()).or_default().push(attempt);
         if outcome.written().is_some() {
             let newest = &mut history.acknowledged_at[self.region as usize];
             *newest = sent.max(*newest);
