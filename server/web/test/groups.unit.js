@@ -191,7 +191,9 @@ test("an empty cluster is offered a rejoin, and a former leader a failback", () 
   assert.deepEqual([returned.rebuilt, returned.splits?.length], [undefined, 1]);
 });
 
-test("the page tells no story of its own while the status of a pair is too old", () => {
-  const model = following({ answers: { pair: { group: "standby" } }, errors: { pair: new Error("Its last answer is too old.") } });
-  assert.equal(summary(model).title, "Waiting for the status of the pair");
+test("the page tells no story of its own while the status of a pair is too old or refused, and says why", () => {
+  for (const reason of ["Its last answer is too old.", "no permissions"]) {
+    const { title, text } = summary(following({ answers: { pair: { group: "standby" } }, errors: { pair: new Error(reason) } }));
+    assert.deepEqual([title, text], ["Unknown: west gives no status", reason]);
+  }
 });

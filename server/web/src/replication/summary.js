@@ -28,7 +28,8 @@ import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
  * @returns {Summary}
  */
 export function summary(model) {
-  if (awaitsPairStatus(model)) return { tone: "muted", title: "Waiting for the status of the pair", text: "" };
+  const withoutStatus = missingPairStatus(model);
+  if (withoutStatus) return withoutStatus;
 
   const twoLeaders = twoLeadersOf(model);
   if (twoLeaders) {
@@ -253,13 +254,19 @@ function twoLeadersOf(model) {
 }
 
 /**
- * Whether a pair has no current status. The other answers come sooner, and alone they tell of a routine failover as work for the operator.
+ * Says why a pair has no current status. The other answers come sooner, and alone they tell of a routine failover as work for the operator.
  *
  * @param {Model} model
+ * @returns {Summary | undefined}
  */
-function awaitsPairStatus({ pairs, sites, groups }) {
+function missingPairStatus({ pairs, sites, groups }) {
   /** @param {Site} site */
   const isUnanswered = (site) =>
     site.answers.pair === undefined && !site.errors.pair && groups.some((group) => group.site === site && group.definition.standby);
-  return !pairs.length && sites.some((site) => site.cluster?.state === "up" && (site.answers.pair?.group || isUnanswered(site)));
+  const awaited = sites.filter((site) => site.cluster?.state === "up" && (site.answers.pair?.group || isUnanswered(site)));
+  if (pairs.length || !awaited.length) return undefined;
+
+  const failed = awaited.find(({ errors }) => errors.pair);
+  if (!failed) return { tone: "muted", title: "Waiting for the status of the pair", text: "" };
+  return { tone: "muted", title: `Unknown: ${failed.name} gives no status`, text: failed.errors.pair?.message ?? "" };
 }
