@@ -197,3 +197,9 @@ test("the page tells no story of its own while the status of a pair is too old o
     assert.deepEqual([title, text], ["Unknown: west gives no status", reason]);
   }
 });
+
+test("an index that was promoted while the statuses were gathered is no follower", () => {
+  const model = following({ answers: { status: { indices: { a: { status: "REPLICATION NOT IN PROGRESS" } } } } });
+  assert.deepEqual(model.followers, []);
+  assert.equal(model.sites.length, 2);
+});

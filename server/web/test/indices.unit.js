@@ -47,6 +47,7 @@ test("an index shows the assessment of its pair or of its follower", () => {
     ["the follower has another leader", evidence({ leader: { cluster_name: "north" } }), "Unknown"],
     ["it was made again under its name", evidence({ leases: [] }), "Unprotected"],
     ["it is a copy itself", { ...evidence({ leases: [] }), follows: { orders: STATUS } }, "Follower"],
+    ["it has just stopped following", { ...evidence({ leases: [] }), follows: { orders: {} } }, "Unprotected"],
   ];
   for (const [when, known, word] of cases) {
     const protection = protectionOf(ORDERS, known);

@@ -47,7 +47,7 @@ export function protectionOf({ index, health, status }, evidence) {
   const { name, leases, follows, others, pair, groups } = evidence;
   if (!leases || !follows) return unknown(`${name} does not tell about its replication.`);
   const followed = named(follows, index);
-  if (followed) {
+  if (followed?.leader_alias) {
     const { tone, word } = replicaLabel(index, followed.tandem?.protection);
     return {
       tone: tone === "ok" ? "info" : tone,

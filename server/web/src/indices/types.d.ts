@@ -26,8 +26,8 @@ export type Index = {
 /** An entry of `_followers`. */
 export type Lease = { follower_cluster: string; follower_cluster_uuid: string; follower_index: string };
 
-/** An entry of `_status`. */
-export type Status = { leader_alias: string; leader_index: string; tandem?: { protection?: IndexProtection } };
+/** An entry of `_status`. That of an index that has just stopped following names no leader. */
+export type Status = { leader_alias?: string; leader_index?: string; tandem?: { protection?: IndexProtection } };
 
 /** What another cluster says of itself. */
 export type Other = { uuid: string; follows: Record<string, Status>; leaders: Pick<LeaderReadiness, "leader_alias" | "cluster_name">[] };

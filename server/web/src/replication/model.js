@@ -23,7 +23,7 @@ export function overview(views) {
   const groups = sites.slice().flatMap((site) => groupsOf(sites, site));
   const followers = sites
     .slice()
-    .flatMap((site) => Object.entries(site.answers.status?.indices ?? {}).map(([index, raw]) => followerOf(sites, site, index, raw)))
+    .flatMap((site) => followedBy(site).map(([index, raw]) => followerOf(sites, site, index, raw)))
     .sort((a, b) => a.index.localeCompare(b.index) || a.site.name.localeCompare(b.site.name));
   const splits = sites.slice().flatMap((site) => recordedSplits(sites, site, groups));
   sites.sort((a, b) => a.name.localeCompare(b.name));
@@ -144,6 +144,11 @@ function reportedPairs(sites) {
     status: same.toSorted(worstFirst)[0].status,
     sites: same.map(({ site }) => site),
   }));
+}
+
+/** Returns the name and status of each follower. An index that stops following while the statuses are gathered is listed without a leader. */
+function followedBy({ answers }) {
+  return Object.entries(answers.status?.indices ?? {}).filter(([, { status }]) => status !== "REPLICATION NOT IN PROGRESS");
 }
 
 function followerOf(sites, site, index, raw) {
