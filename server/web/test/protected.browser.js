@@ -123,7 +123,7 @@ pairTest("the leader shows a dead standby, and a removal without it needs each r
 
   await control.post("/nodes/witness/stop");
   await visit(page, "east");
-  await seeHeadline(page, /east takes no writes/);
+  await seeHeadline(page, /east refuses writes/);
   await plan(page, "Remove the pair");
   for (const risk of ["writes may be lost", "split brain"]) {
     assert.equal(await dialogButton(page, "Remove the pair").isDisabled(), true);
