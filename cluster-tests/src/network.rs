@@ -130,6 +130,11 @@ impl Network {
         Ok(())
     }
 
+    /// Drops what some nodes send to one port of another. The connections that the other opens to them still work.
+    pub(crate) fn close_port(&self, from: &[usize], to: usize, port: u16) -> io::Result<()> {
+        self.tables(to, &["-I", "INPUT", "-s", &self.addresses(from), "-p", "tcp", "--dport", &port.to_string(), "-j", "DROP"]).map(drop)
+    }
+
     /// Runs `meanwhile` while packets from the other nodes to `node` are delayed.
     ///
     /// # Errors
@@ -282,6 +287,9 @@ mod tests {
         network.heal().unwrap();
         network.cut(0, 1, Cut::Silent, Some(10)).unwrap();
         assert!(hears(&network, 0, 1), "another port");
+        network.close_port(&[0], 1, 9).unwrap();
+        assert!(!hears(&network, 0, 1) && hears(&network, 1, 0) && hears(&network, 2, 1), "a closed port stops one direction");
+        network.heal().unwrap();
         let late = Duration::from_millis(150);
         let took = network.delayed(1, late, || {
             let began = std::time::Instant::now();

@@ -112,7 +112,7 @@ pub enum Act {
     Isolate(Region, usize),
     /// One node is partitioned from the nodes of one region, which may be its own.
     CutNode { region: Region, node: usize, from: Region },
-    /// The connections that one region opens to another carry no requests. Those in the other direction work. Only simulated.
+    /// The connections that one region opens to another carry no requests. Those in the other direction work.
     Firewall { from: Region, to: Region },
     /// Sets the latency between two regions. Only simulated.
     Delay(Region, Region, Duration),

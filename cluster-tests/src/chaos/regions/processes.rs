@@ -154,6 +154,12 @@ impl Processes {
         to.iter().for_each(|to| self.network.cut_from(from, *to, Cut::Silent, None).expect("a rule can be made"));
     }
 
+    fn firewall(&self, from: Region, to: Region) {
+        for (node, number) in self.clusters[to as usize].nodes.iter().zip(self.numbers(to)) {
+            self.network.close_port(&self.numbers(from), number, node.transport_port()).expect("a rule can be made");
+        }
+    }
+
     fn throttle(&mut self, region: Region, delay: Duration, megabits_per_second: u64) {
         let inside = self.numbers(region);
         let outside: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| !inside.contains(number)).collect();
@@ -198,6 +204,7 @@ impl Stage for Processes {
             Act::Start(region) => self.start(region),
             Act::Cut(one, other) => self.cut(&self.numbers(one), &self.numbers(other)),
             Act::Mute { from, to } => self.mute(&self.numbers(from), &self.numbers(to)),
+            Act::Firewall { from, to } => self.firewall(from, to),
             Act::Isolate(region, node) => {
                 let isolated = self.numbers(region)[node];
                 let others: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| *number != isolated).collect();
@@ -228,7 +235,7 @@ impl Stage for Processes {
                 }
                 Region::STAGED.into_iter().for_each(|region| self.start(region));
             }
-            Act::Firewall { .. } | Act::Delay(..) | Act::SlowDisks(..) | Act::SetWallClock(..) | Act::GainTime(..) => {}
+            Act::Delay(..) | Act::SlowDisks(..) | Act::SetWallClock(..) | Act::GainTime(..) => {}
         }
     }
 }
