@@ -43,6 +43,7 @@ PINNED = {
     "timeout": ["20s", "1m", "soon", "1.5s", "-2s"],
     "cluster_manager_timeout": ["20s", "soon"],
     "master_timeout": ["20s", "soon"],
+    "cancel_after_time_interval": ["20s", "-1", "soon"],
     "wait_for_active_shards": ["0", "1", "-1", "some"],
     "wait_for_followers": ["", "a b"],
     "consistency": ["linearizable", "eventual"],
