@@ -106,7 +106,7 @@ def main() -> int:
         print(f"FAILS {problem}")
         return 1
     print_table(small, full)
-    limits_hold, failed = judge(small, full), len(small.problems + full.problems)
+    limits_hold, failed = judge(small, full, fits_into_memory=options.small), len(small.problems + full.problems)
     if failed:
         print(f"FAILS {failed} searches, see above")
     return 0 if limits_hold and not failed else 1

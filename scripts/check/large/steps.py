@@ -1,6 +1,7 @@
 """The steps of one size."""
 
 import contextlib
+import itertools
 import pathlib
 import re
 import shutil
@@ -28,6 +29,8 @@ TIMES_THE_MEMORY = 4
 SLOW_DISK = 10 * MB
 # The backlog of a standby that was away is this part of the documents.
 BACKLOG_SHARE = 20
+# Opening a shard reads the newest files of its translog, up to this size.
+REREAD_BYTES_MAX = 64 * MB
 REPOSITORIES = "repositories"
 
 REPLAY = "restart after a crash"
@@ -51,6 +54,8 @@ class Steps:
         self.problems: list[str] = []
         # The bytes of the index after the load, of the writes that the old leader missed, and of the backlog.
         self.stored = self.missed = self.backlog = 0
+        # For the steps that start a node: the bytes of its translogs that opening may read.
+        self.reread: dict[str, int] = {}
 
     def run(self, shards: int, memory: int, *, must_exceed_memory: bool) -> None:
         for cluster in (self.pair.east, self.pair.west, self.pair.witness):
@@ -117,6 +122,7 @@ class Steps:
             data.await_write()
         self.await_merges("the failover")
 
+        self.reread[REJOIN] = recent_translog_bytes(pair.east)
         with self.meter.cold_step(REJOIN), self.writes():
             data.await_write()
             pair.east.start()
@@ -177,6 +183,7 @@ class Steps:
         self.backlog = self.data.sent_bytes - sent_before
         stop(leader)
         leader.start()
+        self.reread[CATCH_UP] = recent_translog_bytes(standby)
         with self.meter.cold_step(CATCH_UP):
             standby.start()
             self.pair.await_standby()
@@ -234,6 +241,15 @@ class Steps:
 def stop(cluster: Cluster) -> None:
     cluster.nodes[0].stop()
     cluster.serving = []
+
+
+def recent_translog_bytes(stopped: Cluster) -> int:
+    total = 0
+    for folder in stopped.nodes[0].data.glob("indices/*/*/translog"):
+        newest_first = sorted(folder.glob("*.tlog"), key=lambda file: int(file.stem.removeprefix("translog-")), reverse=True)
+        sums = itertools.accumulate(file.stat().st_size for file in newest_first)
+        total += max((size for size in sums if size <= REREAD_BYTES_MAX), default=REREAD_BYTES_MAX)
+    return total
 
 
 def require_limit(cluster: Cluster, memory: int) -> None:
