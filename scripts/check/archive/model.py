@@ -220,7 +220,12 @@ class Run:
         if self.variant.standby == "manual":
             latest["timeline"] = timelines[-1]
         aftermath = Aftermath(self.site, self.client.record, timelines, latest)
-        events = [aftermath.record_lost, aftermath.replica_lags]
+        events = [aftermath.record_lost]
+        # With a retention of seconds, a base may have replaced even the newest pack before the cluster has stopped.
+        if aftermath.keys("pack"):
+            events.append(aftermath.replica_lags)
+        elif not self.expires:
+            raise Failure(f"the timeline {timelines[-1]} has no pack, although nothing expires")
         # A timeline is dead at once only if its own cluster has begun another.
         if len(timelines) > 1 and self.variant.standby != "manual":
             events.append(aftermath.timeline_removed)
