@@ -13,8 +13,6 @@ TOLERANCE, SLACK_SECONDS, SLACK_BYTES = 1.2, 1.0, 4 * MB
 SHARE_OF_UNCHANGED = 0.02
 SWITCHOVER_SECONDS = 5
 FIRST_TO_LATER = 1.5
-# What a first request reads to open its fields in the few segments of a small index: six times the read-ahead.
-OPENING_FIELDS_BYTES = 768 << 10
 
 # What is limited, its figure, and the limit.
 Limit = tuple[str, float, float]
@@ -32,11 +30,10 @@ def of_growth(small: Steps, full: Steps) -> Iterator[Limit]:
 def of_size(run: Steps, *, fits_into_memory: bool) -> Iterator[Limit]:
     """Of the wall times only that of the slowed disk is judged. The others depend on what else the machine does.
 
-    The limits are shares that are meant for a large index. In a small one, what opening reads at any size is more than these shares, so
-    it is allowed on top of them.
+    The limits are shares that are meant for a large index. In a small one, the end of the translog that opening reads is more than these
+    shares, so it is allowed on top of them.
     """
     reread = run.reread if fits_into_memory else {}
-    opening_fields = OPENING_FIELDS_BYTES if fits_into_memory else 0
 
     costs, unchanged, whole = run.meter.costs, SHARE_OF_UNCHANGED * run.stored, TOLERANCE * run.stored
     yield f"{steps.SWITCHOVER}: s", costs[steps.SWITCHOVER].wall, SWITCHOVER_SECONDS
@@ -46,9 +43,13 @@ def of_size(run: Steps, *, fits_into_memory: bool) -> Iterator[Limit]:
         yield in_megabytes(name, run, whole)
     # The leader reads the backlog once, and the standby may read it again, to index it and for its merges.
     yield in_megabytes(steps.CATCH_UP, run, unchanged + 3 * run.backlog + reread.get(steps.CATCH_UP, 0))
+
+    # The files of a small segment are a few times the read-ahead, so opening a field cannot be told from reading all of it.
+    if fits_into_memory:
+        return
     for name in costs:
         if name.startswith(steps.FIRST):
-            yield in_megabytes(name, run, FIRST_TO_LATER * costs[name.replace(steps.FIRST, steps.LATER, 1)].read, slack=opening_fields)
+            yield in_megabytes(name, run, FIRST_TO_LATER * costs[name.replace(steps.FIRST, steps.LATER, 1)].read, slack=0)
 
 
 def in_megabytes(name: str, run: Steps, limit: float, slack: int = SLACK_BYTES) -> Limit:
