@@ -85,7 +85,7 @@ scenarios:
         body: {script: {source: 'true'}, context: filter, context_setup: {}}
         status: 400
         match: {error.type: action_request_validation_exception, error.reason: 'Validation Failed: 1: index is a required parameter for current context;2: document is a required parameter for current context;'}
-      - {do: PUT /stored-a/_doc/1, body: {z: 1.1, n: 1, t: a b}, status: 201}
+      - {do: PUT /stored-a/_doc/1?refresh=true, body: {z: 1.1, n: 1, t: a b}, status: 201}
       - do: POST /_scripts/painless/_execute
         body: {script: {source: 'doc[''n''].value > 3'}, context: filter, context_setup: {index: stored-a, document: {n: 4}}}
         status: 200
