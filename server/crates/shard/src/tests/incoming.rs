@@ -113,11 +113,12 @@ async fn a_file_counts_only_if_it_matches_the_commit_and_its_own_footer() {
 
 #[tokio::test]
 async fn a_file_of_the_same_name_and_length_with_other_contents_is_not_reused() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    // One segment with few deletes, so that neither a merge nor the end of an empty segment takes the file of deletes away.
+    let (here, there) = (TestStore::new().with("index.refresh_interval", "-1"), TestStore::new());
     let source = here.primary().await;
-    source.all(vec![index("a", "1"), index("b", "1"), index("c", "1")]).await;
+    source.all((0..50).map(|id| index(&id.to_string(), "1")).collect()).await;
     source.refresh().await.unwrap();
-    source.one(delete("a")).await.unwrap();
+    source.one(delete("0")).await.unwrap();
     let lease = source.acquire_commit().await.unwrap();
     let deletes = lease.files.iter().find(|file| file.name.ends_with(".del")).unwrap();
     drop(copy(&lease, there.path()).await);
