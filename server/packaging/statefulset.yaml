@@ -85,7 +85,7 @@ spec:
             matchLabels: {app: "tandem"}
       containers:
         - name: tandem
-          image: "tandem:0.13.0"
+          image: "tandem:0.14.0"
           imagePullPolicy: IfNotPresent
           args:
             - -Ecluster.initial_cluster_manager_nodes=tandem-0,tandem-1,tandem-2

@@ -1,17 +1,9 @@
-//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. Some modules are about an
-//! older one; `scripts/check/upgrade-check.sh` chooses them.
+//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. `scripts/check/upgrade-check.sh`
+//! builds it.
 
-mod alter;
-mod archive;
-mod command_line;
 mod copies;
 mod groups;
-mod mappings;
 mod migration;
-mod overrides;
-mod pair;
-mod too_old;
-mod vectors;
 
 use serde_json::json;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 # The values with which OpenSearch's own chart starts Tandem's image: see docs/reference/deployment/helm-chart.md.
 image:
   repository: tandem
-  tag: "0.13.0"
+  tag: "0.14.0"
 # The init container that copies these files needs a shell. Settings go into extraEnvs instead.
 config: null
 # The same password lets the first nodes share a certificate authority.

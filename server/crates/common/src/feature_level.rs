@@ -3,13 +3,13 @@
 //! Code compares the level of a cluster or a node with one of these, never with a number. A released value never changes.
 
 /// The lowest level of a node or cluster that this release works with.
-pub const OLDEST_PEER: u32 = 11;
+pub const OLDEST_PEER: u32 = 13;
 
 /// Returns the reason for refusing a node or cluster below [`OLDEST_PEER`], with the way out.
 pub fn too_old(peer: &str) -> String {
     format!(
         "{peer} is below feature level [{OLDEST_PEER}], which is too old for this release. Stop all nodes of its cluster and upgrade them, \
-         or upgrade them one by one through each release up to 0.11 first"
+         or upgrade them one by one through each release up to 0.13 first"
     )
 }
 
@@ -69,8 +69,6 @@ pub const TOKEN_RULE: u32 = 11;
 pub const FILTERED_EXPANSION: u32 = 11;
 /// The archive: its record in the cluster state, and its requests between nodes.
 pub const ARCHIVE: u32 = 11;
-
-// What waits for the last node of a rolling upgrade.
 
 /// The clusters of a pair exchange their assessments, and the record of a promotion has its cost.
 pub const PROTECTION_STATUS: u32 = 12;
@@ -135,3 +133,5 @@ pub const REPLACED_LEADERS: u32 = 13;
 pub const OWN_LEASE_WATCH: u32 = 13;
 /// The request that makes a primary restore its deleted documents from the archive.
 pub const RESTORED_DOCUMENTS: u32 = 13;
+
+// What waits for the last node of a rolling upgrade.

@@ -267,7 +267,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/reference/deployment/upgrades.md` lists what waits for it.
-pub const FEATURE_LEVEL: u32 = 13;
+pub const FEATURE_LEVEL: u32 = 14;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);
