@@ -91,6 +91,9 @@ pub(crate) async fn serve(
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
+        // By default, HTTP/2 closes a connection on which 20 calls were cancelled before they began, as happens whenever this node stalls.
+        // `sockets` bounds what an untrusted caller may send.
+        .http2_max_pending_accept_reset_streams(Some(STREAMS_MAX as usize))
         .add_service(InterceptedService::new(Compressing::new(history, &services), gate(OpenTo::NodesAndRemotes)))
         .add_service(InterceptedService::new(Compressing::new(search, &services), gate(OpenTo::NodesAndRemotes)))
         .add_service(InterceptedService::new(Compressing::new(region, &services), gate(OpenTo::NodesAndRemotes)))

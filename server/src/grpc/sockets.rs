@@ -33,6 +33,9 @@ const STRANGERS_MAX: usize = 128;
 /// How long such a connection is kept open: enough for one `Enrolment` call.
 const STRANGER_LIFETIME: Duration = enrolment::LIMIT.saturating_add(Duration::from_secs(2));
 
+/// How much such a connection may send: the largest messages of two such calls, and their frames. It bounds the calls that it can cancel.
+const STRANGER_BYTES_MAX: usize = 2 * super::enrolment::MESSAGE_BYTES_MAX + (16 << 10);
+
 /// A connection of another node or cluster.
 pub(super) struct Socket {
     stream: Stream,
@@ -48,8 +51,23 @@ enum Life {
         missing: usize,
         _slot: Slot,
     },
-    Until(BoxFuture<'static, ()>),
+    /// Until the time is up, or the caller has sent all the bytes that it may.
+    Stranger {
+        end: BoxFuture<'static, ()>,
+        bytes_left: usize,
+    },
     Over,
+}
+
+impl Life {
+    fn count_received(&mut self, bytes: usize) {
+        match self {
+            Life::Handshake { missing, .. } if bytes >= *missing => *self = Life::Unlimited,
+            Life::Stranger { bytes_left, .. } if bytes >= *bytes_left => *self = Life::Over,
+            Life::Handshake { missing: left, .. } | Life::Stranger { bytes_left: left, .. } => *left -= bytes,
+            Life::Unlimited | Life::Over => {}
+        }
+    }
 }
 
 /// The stream of accepted connections.
@@ -88,11 +106,11 @@ async fn secured(socket: TcpStream, from: SocketAddr, tls: Arc<Tls>, cluster: Cl
         return Some(Socket { stream, peer, life: Life::Unlimited });
     }
     let permit = strangers.try_acquire_owned().ok()?;
-    let life = Life::Until(Box::pin(async move {
+    let end = Box::pin(async move {
         clock::sleep(STRANGER_LIFETIME).await;
         drop(permit);
-    }));
-    Some(Socket { stream, peer, life })
+    });
+    Some(Socket { stream, peer, life: Life::Stranger { end, bytes_left: STRANGER_BYTES_MAX } })
 }
 
 fn refused_handshake(from: SocketAddr, error: &io::Error) {
@@ -112,7 +130,7 @@ fn configured(socket: TcpStream) -> io::Result<TcpStream> {
 impl Socket {
     /// Returns the stream, unless the life of the connection is over.
     fn alive(&mut self, context: &mut Context<'_>) -> io::Result<Pin<&mut Stream>> {
-        if let Life::Until(end) | Life::Handshake { evicted: end, .. } = &mut self.life
+        if let Life::Stranger { end, .. } | Life::Handshake { evicted: end, .. } = &mut self.life
             && end.as_mut().poll(context).is_ready()
         {
             self.life = Life::Over;
@@ -131,14 +149,10 @@ impl Connected for Socket {
 
 impl AsyncRead for Socket {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let (socket, before) = (self.get_mut(), buffer.filled().len());
+        let socket = self.get_mut();
+        let before = buffer.filled().len();
         let polled = socket.alive(context)?.poll_read(context, buffer);
-        if let Life::Handshake { missing, .. } = &mut socket.life {
-            *missing = missing.saturating_sub(buffer.filled().len() - before);
-            if *missing == 0 {
-                socket.life = Life::Unlimited;
-            }
-        }
+        socket.life.count_received(buffer.filled().len() - before);
         polled
     }
 }

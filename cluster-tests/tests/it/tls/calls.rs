@@ -144,3 +144,23 @@ async fn each_call_is_open_only_to_its_intended_callers() {
     node.must(200, "DELETE", "/_plugins/_security/api/remote_clusters/paired", None);
     assert!(!is_authorized(&channel, "/tandem.history.History/ReadOperations", &theirs).await, "an open connection loses the trust too");
 }
+
+#[test]
+#[ignore = "ci"]
+fn a_caller_without_a_certificate_may_send_only_a_little() {
+    use std::io::Write as _;
+    const PREFACE_AND_SETTINGS: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+    /// Far more than the buffers of both sockets hold.
+    const SENT_BYTES: usize = 32 << 20;
+
+    let node = TestNode::start_secured(NODE, "stranger", &[]);
+    let config = Arc::new(tls_config(&node.authority().own().certificate, None).unwrap());
+    let connection = rustls::ClientConnection::new(config, ServerName::try_from("localhost").unwrap()).unwrap();
+    let mut stream = rustls::StreamOwned::new(connection, std::net::TcpStream::connect(node.seed()).unwrap());
+    stream.write_all(PREFACE_AND_SETTINGS).unwrap();
+
+    // A frame of an unknown type, which HTTP/2 skips.
+    let frame = [&[0, 0x40, 0, 0xee, 0, 0, 0, 0, 0][..], &[0; 0x4000]].concat();
+    let sent = (0..SENT_BYTES / frame.len()).try_for_each(|_| stream.write_all(&frame));
+    assert!(sent.is_err(), "the node has read it all");
+}

@@ -40,6 +40,8 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 const READ_BYTES_MIN: usize = 64 << 10;
 /// The maximum number of concurrent requests on one HTTP/2 connection.
 const STREAMS_MAX: u32 = 200;
+/// How many of its requests may be cancelled before this node has begun them. One more closes the connection.
+const CANCELLED_STREAMS_MAX: usize = 2 * STREAMS_MAX as usize;
 
 /// Dispatches requests from `listener` to `door` and counts connections, until `tasks` is stopped. Requests in flight then finish.
 pub fn serve(
@@ -133,6 +135,8 @@ async fn serve_connection(
         .http2()
         .timer(TokioTimer::new())
         .max_concurrent_streams(STREAMS_MAX)
+        // A proxy sends the requests of many clients over one connection, and all of them may give up while this node stalls.
+        .max_pending_accept_reset_streams(CANCELLED_STREAMS_MAX)
         .max_header_list_size(u32::try_from(head_bytes_max).unwrap_or(16 << 10));
     let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
     let mut stopping = pin!(stopping);
