@@ -27,6 +27,8 @@ scenarios:
       - {do: GET /piped-hits/_count, status: 200, match: {count: 3}}
       - {do: POST /piped-hits/_msearch, lines: [{}, {}, {}, {search_pipeline: _none}], status: 200, match: {responses.0.hits.total.value: 3, responses.1.hits.total.value: 4}}
       - {do: GET /_nodes/stats/search_pipeline, status: 200, raw: ['"filter_query:t":\{"type":"filter_query","stats":\{"count":3,']}
+      - {do: POST /piped-hits/_delete_by_query, body: {query: {term: {n: 2}}}, status: 200, match: {deleted: 0}}
+      - {do: POST /piped-hits/_update_by_query, body: {script: "ctx.op = 'noop'"}, status: 200, match: {noops: 3}}
       - {do: DELETE /_search/pipeline/piped-public, status: 200}
 
   - name: a search is oversampled, collapsed and cut to the size that was asked for

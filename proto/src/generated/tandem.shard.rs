@@ -27,6 +27,9 @@ pub struct WriteRequest {
     /// How many shard bulks the client's request has. Their responses share its memory. Releases before 0.10.3 leave it out and ignore it.
     #[prost(uint32, tag = "10")]
     pub shard_bulks: u32,
+    /// Rises from 1 with each retry of these operation ids. 0.13 leaves it out and ignores it.
+    #[prost(uint64, tag = "11")]
+    pub attempt: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Item {

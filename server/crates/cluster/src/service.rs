@@ -38,6 +38,8 @@ pub use pending::PendingChange;
 
 /// How long a write waits for the lease of its node.
 const LEASE_WAIT: Duration = Duration::from_secs(3);
+/// A search sees the writes that were acknowledged this long before it, so the state that routes it may be no older.
+const SEARCH_STATE_AGE_MAX: Duration = Duration::from_secs(2);
 /// The pause before the cluster manager is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
@@ -309,6 +311,29 @@ impl ClusterService {
             Err(_) if self.lease.wait((LEASE_WAIT + self.slow_disk_allowance()).min(context.remaining())).await => Ok(()),
             checked => checked,
         }
+    }
+
+    /// Waits briefly until this node has applied all that was committed two seconds ago. Otherwise the copies that it knows may have been
+    /// dropped or replaced, and lack the writes since then.
+    ///
+    /// # Errors
+    /// [`Error::ClusterManagerNotDiscovered`], if the node has lost its cluster, or that has no quorum.
+    pub async fn wait_for_recent_state(&self, context: &Context) -> Result<()> {
+        // The only node of a cluster misses nothing, however late it grants itself a lease.
+        if self.is_member() && self.state().nodes.len() == 1 && self.is_manager() {
+            return Ok(());
+        }
+
+        let limit = (LEASE_WAIT + self.slow_disk_allowance()).min(context.remaining());
+        if self.lease.wait_for_renewal(SEARCH_STATE_AGE_MAX, limit).await {
+            return Ok(());
+        }
+        let reason = format!(
+            "node [{}] reaches no cluster manager, so a search here could lack acknowledged writes. Ask another node, or set \
+             [preference=_local] to read the copies as they are",
+            self.node.name
+        );
+        Err(Error::ClusterManagerNotDiscovered { reason })
     }
 
     /// Waits up to `limit` for a valid node lease, which implies that the local cluster state is recent.

@@ -34,6 +34,8 @@ pub enum ErrorKind {
     MigrationFailed,
     /// The new index of an online reindex refuses too many documents. It aborts the run.
     TooManyRefused,
+    /// A write was retried, and its answer is not known. The status is one that the official clients do not retry by themselves.
+    OutcomeUnknown,
 }
 
 impl ErrorKind {
@@ -41,6 +43,12 @@ impl ErrorKind {
     pub fn because(self, reason: impl Into<String>) -> Error {
         let (name, status) = self.name_and_status();
         Error::named(name, status, reason)
+    }
+
+    /// Creates an error of this kind with a cause.
+    pub fn caused_by(self, reason: String, cause: Option<Error>) -> Error {
+        let (name, status) = self.name_and_status();
+        Error::Named { name: name.to_owned(), status, reason, cause: cause.map(Box::new) }
     }
 
     fn name_and_status(self) -> (&'static str, u16) {
@@ -58,6 +66,7 @@ impl ErrorKind {
             Self::LeaderRestored => ("leader_restored_exception", 400),
             Self::MigrationFailed => ("migration_exception", 400),
             Self::TooManyRefused => ("too_many_refused_exception", 400),
+            Self::OutcomeUnknown => ("outcome_unknown_exception", 500),
             Self::UnknownRoute => ("unknown_route_exception", 400),
         }
     }

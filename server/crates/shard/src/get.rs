@@ -2,7 +2,7 @@
 
 use super::operation::LoggedKind;
 use super::stats::Progress;
-use super::{IndexShard, Inner};
+use super::{Freshness, IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -27,7 +27,7 @@ impl IndexShard {
             inner.wait_promoted(deadline).await?;
             inner.locate(id, deadline).await
         } else {
-            self.begin_search().await;
+            self.begin_search(Freshness::Committed, deadline.saturating_duration_since(started)).await?;
             Ok(Latest::Refreshed)
         };
         let found = match latest {

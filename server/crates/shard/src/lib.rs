@@ -41,6 +41,7 @@ pub use engine::ONLY_DELETES;
 pub use events::ShardEvents;
 pub use operation::{Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult};
 pub use refresh::backlog::IndexBuffer;
+pub use refresh::freshness::Freshness;
 pub use replicate::ceiling::{CheckpointHold, HOLD_MAX};
 pub use replicate::copied_log::CopiedLog;
 pub use replicate::history::HistoryState;
@@ -52,13 +53,15 @@ pub use store::commit_stats::CommitStats;
 pub use store::files::{CommitFile, CommitLease, CopiedCommit};
 pub use store::incoming::{IncomingFile, IncomingFiles};
 pub use store::open::{has_store, stored_segments};
+pub use write::attempts::{Attempt, EarlierWrite, RetriedWrite};
+
 use tandem_index::searcher::{self, ShardSearcher};
 
 use arc_swap::ArcSwap;
-use engine::{Engine, QUIET_SEGMENTS_MIN};
+use engine::Engine;
 use parking_lot::Mutex;
 use seqno::{ReplicationTracker, RetentionLeases};
-use settings::{RefreshInterval, ShardSettings};
+use settings::ShardSettings;
 use stats::{Counters, Progress, SegmentNumbers};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
@@ -137,9 +140,6 @@ impl Role {
     }
 }
 
-/// How long the first search on a search-idle shard waits for a refresh.
-const FIRST_SEARCH_WAIT: Duration = Duration::from_secs(1);
-
 /// The name of this copy in its own tracker.
 const SELF: &str = "_self";
 
@@ -213,6 +213,7 @@ struct Work {
     building_id_filters: AtomicBool,
     /// The times of the last write, search, refresh and sync, and the duration of that refresh.
     times: Mutex<Times>,
+    arrivals: Mutex<refresh::freshness::Arrivals>,
     /// Shared by the write requests in flight; see [`IndexShard::write_permit`].
     permits: Arc<tokio::sync::RwLock<()>>,
     /// The first operation that each [`BranchPoint`] or source of a delta resync needs.
@@ -251,6 +252,7 @@ impl Work {
             flush_pause: retry_pause::RetryPause::new(),
             building_id_filters: AtomicBool::new(false),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
+            arrivals: Mutex::default(),
             permits: Arc::default(),
             kept_history: Mutex::default(),
         }
@@ -376,25 +378,6 @@ impl IndexShard {
         self.inner.counters.noop_updates.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Marks the start of a search. Unless `refresh_interval` is set, a search-idle shard refreshes less often, so its first search
-    /// waits for a refresh, for a limited time. So does the first search after a change of the mapping.
-    #[tandem_common::boxed]
-    pub async fn begin_search(&self) {
-        let inner = &self.inner;
-        let may_merge = !inner.is_searched(clock::now()) && inner.searcher.load().searcher.segment_readers().len() >= QUIET_SEGMENTS_MIN;
-        let awaits_refresh = inner.note_search();
-        // The indexing loop of a shard without writes has ended, and only it starts the merge of a quiet shard.
-        if may_merge {
-            inner.wake_index();
-        }
-        if awaits_refresh || inner.owes_mapping() {
-            let shown = clock::timeout(FIRST_SEARCH_WAIT, inner.catch_up(inner.global())).await;
-            if !matches!(shown, Some(Ok(()))) {
-                log::debug!(shard = %inner.shard, ?shown, "a search shows what was refreshed before");
-            }
-        }
-    }
-
     /// Records a query phase in the statistics of the shard and of `groups`.
     pub fn count_query(&self, took: Duration, groups: &[String]) {
         self.inner.counters.count_query(took, groups);
@@ -478,32 +461,6 @@ impl Inner {
         self.work.index_wake.notify_one();
         self.work.log_wake.notify_one();
         self.work.news.notify_waiters();
-    }
-
-    /// Marks the shard as searched, so that it refreshes soon. Returns whether it was search-idle under the adaptive refresh interval, and
-    /// so may have many unrefreshed operations.
-    fn note_search(&self) -> bool {
-        let (now, settings) = (clock::now(), self.settings.load());
-        let before = self.work.times.lock().searched.replace(now);
-        let was_idle = before.is_none_or(|before| now.saturating_duration_since(before) >= settings.search_idle_after);
-        if was_idle {
-            self.work.index_wake.notify_one();
-        }
-        was_idle && settings.refresh_interval == RefreshInterval::Adaptive
-    }
-
-    /// Whether the shard is not search-idle.
-    fn is_searched(&self, now: Instant) -> bool {
-        let searched = self.work.times.lock().searched;
-        searched.is_some_and(|at| now.saturating_duration_since(at) < self.settings.load().search_idle_after)
-    }
-
-    /// Whether the searcher lacks a change of the mapping, which only a refresh brings. Where refreshes are turned off, it must not show
-    /// documents on the way.
-    fn owes_mapping(&self) -> bool {
-        let searcher = self.searcher.load();
-        searcher.schema.mapping().version < self.mapping.load().version
-            && (self.settings.load().refresh_interval != RefreshInterval::Never || searcher.checkpoint >= self.global())
     }
 
     /// Returns an error if the shard has failed or is closed.

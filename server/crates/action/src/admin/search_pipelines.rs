@@ -14,7 +14,7 @@ use tandem_state::resolve::{self, Purpose};
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The id that means no pipeline.
-const NONE: &str = "_none";
+pub(crate) const NONE: &str = "_none";
 
 /// Stores a pipeline.
 ///

@@ -11,10 +11,15 @@ use crate::ask::{STATS_TIMEOUT, ask};
 use crate::requests::CanMatch;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::{NodeId, Result, budget, join_all, log};
 use tandem_indices::ShardKey;
 use tandem_query::{Aggregations, Query, SearchSource};
+use tandem_shard::Freshness;
+
+/// How long the round waits for a refresh. The query phase waits longer, and can turn to another copy.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The default of `pre_filter_shard_size`, unless the search is sorted by a field.
 const PRE_FILTER_SHARDS: usize = 128;
@@ -67,11 +72,15 @@ fn by_node(asking: &ShardRequestParams<'_>, source: &SearchSource, targets: &[Ta
     by_node
 }
 
-/// Returns whether each of these copies can match. One that is not active on this node can.
+/// Returns whether each of these copies can match. One that is not active on this node, or is slow to refresh, can.
 pub(crate) async fn answer(services: &Services, source: Arc<SearchSource>, now_millis: i64, keys: &[ShardKey]) -> Result<Vec<bool>> {
     let state = services.cluster.state();
-    let copies: Vec<_> = keys.iter().map(|key| services.indices.active(key).map(|(shard, ..)| shard)).collect();
-    join_all(copies.iter().flatten().map(|shard| shards::begin_search(&state, shard))).await;
+    let refreshed = keys.iter().map(async |key| {
+        let (shard, ..) = services.indices.active(key)?;
+        shards::begin_search(&state, &shard, Freshness::Acknowledged, REFRESH_TIMEOUT).await.ok()?;
+        Some(shard)
+    });
+    let copies = join_all(refreshed).await;
     blocking::run_in(Lane::Requests, move || {
         let ranges = source.query.as_ref().map(Query::required_ranges);
         let can_match = copies.iter().map(|shard| {

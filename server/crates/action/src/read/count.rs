@@ -13,7 +13,7 @@ use tandem_query::TrackTotalHits;
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let mut request = request;
-    search::cut(services, context, &mut request)?;
+    search::begin(services, context, &mut request).await?;
     // Only the request processors of a default pipeline matter to a count.
     search_pipelines::begin(services, &mut request).await?;
     request.source.size = Some(0);

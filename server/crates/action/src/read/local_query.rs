@@ -19,7 +19,7 @@ use tandem_query::{
     AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, fetch_phase, query_phase_limited,
     reduce, suggest, to_wire,
 };
-use tandem_shard::IndexShard;
+use tandem_shard::{Freshness, IndexShard};
 use tandem_state::ClusterState;
 
 /// On shards with more documents, aggregations never run inline: they may scan a whole segment between cancellation checks.
@@ -65,6 +65,10 @@ pub(super) struct LocalQuery {
     pub(super) may_run_inline: bool,
     /// The searcher of a reader context; `None` for the current one.
     pub(super) searcher: Option<ShardSearcher>,
+    /// What the current searcher must show.
+    pub(super) freshness: Freshness,
+    /// How long the request may still wait for that.
+    pub(super) time_left: Duration,
     /// Whether the shard may count as skipped.
     pub(super) pre_filter: bool,
     /// The document and field restrictions of the user.
@@ -90,6 +94,8 @@ impl LocalQuery {
             with_hits: false,
             may_run_inline: false,
             searcher: None,
+            freshness: Freshness::Acknowledged,
+            time_left: Duration::MAX,
             pre_filter: false,
             restriction: None,
         }
@@ -98,14 +104,15 @@ impl LocalQuery {
     /// Runs the query.
     ///
     /// # Errors
-    /// The query fails, or an awaited checkpoint does not arrive in time.
+    /// The query fails, or a refresh or an awaited checkpoint does not arrive in time.
     pub(super) async fn run(self, light: &LightSearches) -> Result<QueriedHere> {
         let awaited = match &self.source.awaited {
             Some(awaited) => show(&self.shard, awaited).await?,
             None => 0,
         };
         if self.searcher.is_none() {
-            shards::begin_search(&self.state, &self.shard).await;
+            let timeout = self.source.timeout.unwrap_or(Duration::MAX).min(self.time_left);
+            shards::begin_search(&self.state, &self.shard, self.freshness, timeout).await?;
         }
         let _running = light.begin();
         // Restricting a new searcher takes a pass over the shard.

@@ -32,7 +32,7 @@ pub(super) async fn sources(services: &Services, context: &Context, index: &str,
     // A search leaves forbidden indices out, and the terms would be incomplete.
     access::require_all(&services.access, context, &[permission::SEARCH], &indices)?;
     let mut request = SearchRequest::new(indices, SearchSource::parse(body)?);
-    search::cut(services, context, &mut request)?;
+    search::narrow(services, context, &mut request)?;
     let limit = hits_max(services, &request.indices)?;
     request.allow_partial_results = Some(false);
     request.source.size = Some(limit);

@@ -131,7 +131,12 @@ async fn query(
         let shard = services.indices.serving(context, &(index.uuid.clone(), number)).await?;
         let query = LocalQuery::new(services, shard, Arc::clone(source), now_millis, Arc::clone(&index.settings));
         let query = LocalQuery { with_hits: keep == Keep::Hits, pre_filter, restriction: restriction.cloned(), ..query };
-        let query = LocalQuery { may_run_inline: asking.is_single, ..query };
+        let query = LocalQuery {
+            may_run_inline: asking.is_single,
+            freshness: shards::freshness(asking.preference),
+            time_left: context.remaining(),
+            ..query
+        };
         let QueriedHere { shard, searcher, hits, skipped, answer: (result, suggested, checkpoint, awaited), .. } =
             query.run(&services.light_searches).await?;
         let snapshot = match keep {

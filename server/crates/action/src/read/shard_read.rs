@@ -14,6 +14,7 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::{Context, Error, IndexUuid, Result, Settings, budget};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::Restriction;
+use tandem_shard::Freshness;
 use tandem_state::IndexMetadata;
 
 /// The catalogue of reads.
@@ -108,7 +109,7 @@ impl Request for ReadRequest {
             let (_, handler) = READS.iter().find(|(name, _)| *name == self.name).ok_or_else(unknown)?;
             let settings = super::shards::index_settings(&services.cluster, &self.index)?;
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
-            super::shards::begin_search(&services.cluster.state(), &shard).await;
+            super::shards::begin_search(&services.cluster.state(), &shard, Freshness::Committed, context.remaining()).await?;
             let searcher = super::shards::searcher(&services.cluster.state(), &shard);
             let read = blocking::run_in(Lane::Requests, move || match &self.restriction {
                 Some(restriction) => handler(&self.read, &restriction.apply(&searcher, &settings)?, &settings),

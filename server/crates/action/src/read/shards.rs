@@ -1,16 +1,18 @@
 //! Resolves the target shards of a search from its index expression and routing values, and applies alias filters.
 
+use super::copies::Preference;
 use crate::Services;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
-use tandem_common::{Error, IndexUuid, Result, Settings, budget, pattern};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, budget, pattern};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{Query, SearchSource, Slice};
-use tandem_shard::IndexShard;
+use tandem_shard::{Freshness, IndexShard};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -134,10 +136,33 @@ pub(super) fn index_settings(cluster: &ClusterService, uuid: &IndexUuid) -> Resu
     settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
 }
 
+/// Returns what a search with this `preference` waits for. One that asks for the local copies takes them as they are, so it still works on
+/// a node that has lost its cluster.
+pub(super) fn freshness(preference: &Preference) -> Freshness {
+    match preference {
+        Preference::Local { .. } => Freshness::Committed,
+        _ => Freshness::Acknowledged,
+    }
+}
+
+/// Waits until this node knows which copies have the acknowledged writes. Call it before a search resolves its names.
+///
+/// # Errors
+/// The node is cut off from its cluster.
+pub(super) async fn await_recent_state(services: &Services, context: &Context, preference: Option<&str>) -> Result<()> {
+    if freshness(&Preference::parse(preference)?) == Freshness::Committed {
+        return Ok(());
+    }
+    services.cluster.wait_for_recent_state(context).await
+}
+
 /// Lets the mapping and the searcher of a shard catch up.
-pub(super) async fn begin_search(state: &ClusterState, shard: &IndexShard) {
+///
+/// # Errors
+/// The refresh that the read needs takes longer than `timeout`, or fails.
+pub(super) async fn begin_search(state: &ClusterState, shard: &IndexShard, freshness: Freshness, timeout: Duration) -> Result<()> {
     crate::admin::put_mapping::apply_to_shard(state, shard);
-    shard.begin_search().await;
+    shard.begin_search(freshness, timeout).await
 }
 
 /// Returns the current searcher of a shard, with the aliases and the derived fields of its index.

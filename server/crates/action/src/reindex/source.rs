@@ -67,10 +67,6 @@ impl Source {
         if slices > 1 {
             source.merge(&Map::from_iter([("slice".to_owned(), json!({"id": slice, "max": slices}))]))?;
         }
-        // Disable the default search pipeline: it may rewrite hits, and the rewritten documents must not be stored.
-        if search.pipeline.is_none() && search.source.search_pipeline.is_none() {
-            search.pipeline = Some("_none".to_owned());
-        }
         Ok(Source::Local { search: Box::new(search), scroll_id: None })
     }
 
@@ -83,7 +79,7 @@ impl Source {
             Source::Remote(remote) => return remote.next(services, keep_alive).await,
         };
         let response = match scroll_id.clone() {
-            None => search::execute(services, &step(context, SEARCH), SearchRequest::clone(search)).await?,
+            None => search::execute_for_documents(services, &step(context, SEARCH), SearchRequest::clone(search)).await?,
             Some(id) => scroll::execute(services, &step(context, SCROLL), id, Some(keep_alive)).await?,
         };
         *scroll_id = response.scroll_id.or(scroll_id.take());

@@ -184,11 +184,10 @@ impl ChainPlanner {
         };
 
         let found = chain.document.clone()?;
-        let mut update = update_body::parse(&body.body, item.condition != Condition::None)?;
+        let update = update_body::parse_item(body, item.condition != Condition::None)?;
         if update.script.is_some() && (found.is_some() || update.scripted_upsert) && lane != Some(Lane::Requests) {
             return Ok(None);
         }
-        update.source_filter = body.source_filter.clone().or(update.source_filter).filter(|filter| !filter.is_off());
         Planner { index: &self.index, shard: self.shard, item, scripts: &self.scripts }.plan(update, found).map(Some)
     }
 }

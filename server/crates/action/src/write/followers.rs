@@ -23,18 +23,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A wait ends this long before the deadline, so that its error reaches the coordinating node in time.
 const RESPONSE_TIME: Duration = Duration::from_millis(100);
 
-/// Withdraws the claim that nothing was written from the error of a retry, because an earlier attempt may have been written.
-pub(super) fn after_retry(error: Error) -> Error {
-    match error {
-        Error::NothingWritten { reason } => Error::UnavailableShards { reason },
-        // The new index does not know the operation id.
-        error if error.is(tandem_common::ErrorKind::IndexAltered) => Error::UnavailableShards {
-            reason: "the index was altered, and an earlier attempt of the write may have been applied".to_owned(),
-        },
-        other => other,
-    }
-}
-
 /// A request on a local primary that waits for its followers.
 pub(crate) struct FollowerWait<'a> {
     services: &'a Services,

@@ -11,6 +11,7 @@ mod permissions;
 mod pipelines;
 pub(crate) mod refresh;
 pub mod replay;
+mod retries;
 pub mod route;
 mod runs;
 mod shard_bulk;

@@ -1,10 +1,10 @@
 //! Routes the documents of one shard to its primary, and retries after transient errors.
 //!
-//! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. A conflict is
-//! therefore always with another write.
+//! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. The primary
+//! [answers a retry](super::retries) as it would have answered the first attempt.
 
 use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
-use super::{followers, wire};
+use super::{retries, wire};
 use crate::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -53,6 +53,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         let state = services.cluster.state();
         if state.index_by_uuid(&bulk.index.uuid).is_none() {
             let gone = Error::IndexNotFound { index: bulk.index.name.clone() };
+            let gone = if is_retry { retries::after_retry(gone) } else { gone };
             done.extend(waiting.into_keys().map(|position| (position, Err(gone.clone()))));
             return done;
         }
@@ -88,7 +89,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             }
 
             waiting.remove(&position);
-            let outcome = if is_retry { outcome.map_err(followers::after_retry) } else { outcome };
+            let outcome = if is_retry { outcome.map_err(retries::after_retry) } else { outcome };
             done.push((position, outcome.map_err(|error| final_error(&services.cluster, &bulk, context, error))));
         }
 
@@ -97,7 +98,10 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         }
 
         // Once an attempt has gone to a primary, a later error must not claim that nothing was written.
-        is_retry |= !matches!(primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard), Primary::Nowhere);
+        if !matches!(primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard), Primary::Nowhere) {
+            is_retry = true;
+            bulk.count_attempts(1);
+        }
 
         let newer = services.cluster.watch();
         let pause = (PAUSE + Duration::from_millis(rng::below(10))).min(left);

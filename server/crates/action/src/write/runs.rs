@@ -121,30 +121,16 @@ impl RunQueue {
     }
 }
 
-/// For each document with several items, the operation ids of all but the first, ascending.
-pub(super) struct RepeatedDocuments(HashMap<String, Vec<u64>>);
-
-impl RepeatedDocuments {
-    pub(super) fn new(items: &[(usize, ShardItem)], first_operation_id: u64) -> Self {
-        let mut seen: HashSet<&str> = HashSet::new();
-        let mut repeated: HashMap<String, Vec<u64>> = HashMap::new();
-        for (position, item) in items {
-            if !item.generated && !seen.insert(&item.id) {
-                repeated.entry(item.id.clone()).or_default().push(first_operation_id.saturating_add(*position as u64));
-            }
+/// Returns the ids of the documents that have several items.
+pub(super) fn repeated_documents(items: &[(usize, ShardItem)]) -> HashSet<String> {
+    let mut seen: HashSet<&str> = HashSet::new();
+    let mut repeated = HashSet::new();
+    for (_, item) in items {
+        if !item.generated && !seen.insert(&item.id) {
+            repeated.insert(item.id.clone());
         }
-        Self(repeated)
     }
-
-    pub(super) fn contains(&self, id: &str) -> bool {
-        self.0.contains_key(id)
-    }
-
-    /// Returns the operation ids of the document's items after `operation_id`.
-    pub(super) fn after(&self, id: &str, operation_id: u64) -> &[u64] {
-        let Some(repeats) = self.0.get(id) else { return &[] };
-        &repeats[repeats.partition_point(|repeat| *repeat <= operation_id)..]
-    }
+    repeated
 }
 
 #[cfg(test)]
@@ -157,15 +143,6 @@ mod tests {
         let action = DocumentAction::Update(UpdateBody { body: "{}".into(), retry_on_conflict: 0, source_filter: None });
         let item = ShardItem { id: "1".to_owned(), generated: false, action, routing: None, condition: Condition::None };
         RunQueue::new(std::iter::repeat_n(item, count).enumerate().collect())
-    }
-
-    #[test]
-    fn an_item_knows_the_later_items_of_its_document() {
-        let mut items: Vec<_> = updates_of_one_document(4).items.into_iter().map(|pending| (pending.position, pending.item)).collect();
-        items[1].1.id = "2".to_owned();
-        let repeated = RepeatedDocuments::new(&items, 10);
-        assert_eq!(repeated.after("1", 10), [12_u64, 13]);
-        assert!(repeated.after("1", 13).is_empty() && repeated.after("2", 11).is_empty());
     }
 
     #[test]

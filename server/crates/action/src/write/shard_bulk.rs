@@ -7,8 +7,9 @@ use super::chains::{ChainPlanner, Link};
 use super::failures::FailureLimit;
 use super::followers::FollowerWait;
 use super::parsing::RunParser;
+use super::retries::{self, Recalled};
 use super::route::should_retry;
-use super::runs::{PendingItem, RepeatedDocuments, Run, RunQueue};
+use super::runs::{PendingItem, Run, RunQueue, repeated_documents};
 use super::update::Planned;
 use super::update_script::UpdateScripts;
 use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult, pipelines, refresh};
@@ -16,7 +17,7 @@ use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use tandem_cluster::ClusterService;
@@ -24,7 +25,7 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, budget, log, planted, units};
 use tandem_query::SourceFilter;
-use tandem_shard::{Condition, IndexShard, WriteKind, WriteOperation, WriteOutcome};
+use tandem_shard::{Attempt, Condition, IndexShard, WriteKind, WriteOperation, WriteOutcome};
 use tandem_state::{ClusterState, IndexMetadata, resolve};
 
 /// The documents of one shard.
@@ -35,6 +36,8 @@ pub(super) struct ShardBulk {
     pub(super) refresh: RefreshPolicy,
     /// The operation id of the item at position 0; the others follow.
     pub(super) first_operation_id: u64,
+    /// The [number](Attempt::number) of this attempt.
+    pub(super) attempt: u64,
     /// The client may not add fields to the mapping.
     pub(super) fixed_mapping: bool,
     /// The results of updates go through the pipelines of the index.
@@ -73,7 +76,24 @@ pub(super) type Outcome = (usize, Result<WriteResponse>);
 
 impl ShardBulk {
     pub(super) fn new(index: Arc<IndexMetadata>, shard: u32, refresh: RefreshPolicy) -> Self {
-        Self { index, shard, refresh, first_operation_id: 0, fixed_mapping: false, pipes_updates: false, shard_bulks: 1, items: Vec::new() }
+        Self {
+            index,
+            shard,
+            refresh,
+            first_operation_id: 0,
+            attempt: Attempt::FIRST,
+            fixed_mapping: false,
+            pipes_updates: false,
+            shard_bulks: 1,
+            items: Vec::new(),
+        }
+    }
+
+    /// Makes it a later attempt, unless it comes from a cluster that does not count them.
+    pub(super) fn count_attempts(&mut self, count: u64) {
+        if self.attempt != Attempt::UNCOUNTED.number {
+            self.attempt = self.attempt.saturating_add(count);
+        }
     }
 }
 
@@ -138,18 +158,27 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         index: bulk.index,
         number: bulk.shard,
         copies,
+        attempt: Attempt { batch: bulk.first_operation_id, number: bulk.attempt },
         first_operation_id: bulk.first_operation_id,
         fixed_mapping: bulk.fixed_mapping,
         pipes_updates: bulk.pipes_updates,
         shard_bulks: bulk.shard_bulks,
-        repeated: RepeatedDocuments::new(&bulk.items, bulk.first_operation_id),
+        repeated: repeated_documents(&bulk.items),
         highest: SeqNo::NONE,
         rests_on: SeqNo::NONE,
         shown_bytes: 0,
         done: Vec::with_capacity(bulk.items.len()),
     };
 
-    let mut queue = RunQueue::new(bulk.items);
+    let mut items = bulk.items;
+    if !writer.attempt.is_first() {
+        items = match Box::pin(writer.settle_earlier_attempts(items)).await {
+            Ok(items) => items,
+            Err(error) => return refuse(error),
+        };
+    }
+
+    let mut queue = RunQueue::new(items);
     if bulk.pipes_updates {
         queue.forbid_repeats();
     }
@@ -244,12 +273,14 @@ struct Writer<'a> {
     index: Arc<IndexMetadata>,
     number: u32,
     copies: u32,
+    attempt: Attempt,
     /// The operation id of the item at position 0; the others follow.
     first_operation_id: u64,
     fixed_mapping: bool,
     pipes_updates: bool,
     shard_bulks: u32,
-    repeated: RepeatedDocuments,
+    /// The ids of the documents with several items.
+    repeated: HashSet<String>,
     highest: SeqNo,
     /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
     /// caused a conflict or a noop.
@@ -309,6 +340,29 @@ impl RunProgress {
 }
 
 impl Writer<'_> {
+    /// Answers the items that an earlier attempt has settled. Returns the others.
+    async fn settle_earlier_attempts(&mut self, items: Vec<(usize, ShardItem)>) -> Result<Vec<(usize, ShardItem)>> {
+        let recalled = retries::recall(&self.shard, self.attempt, self.first_operation_id, items, self.context.deadline).await?;
+        self.may_acknowledge()?;
+
+        let mut open = Vec::new();
+        for (position, recalled) in recalled {
+            match recalled {
+                Recalled::Open(item) => open.push((position, item)),
+                Recalled::Unknown(error) => self.done.push((position, Err(error))),
+                Recalled::Applied { id, result, shown } => {
+                    self.highest = self.highest.max(result.seq_no);
+                    let response = self.written(id, result, shown);
+                    self.done.push((position, response));
+                }
+            }
+        }
+
+        planted!(ReplayAnsweredAlone, return Ok(open));
+        self.rests_on = self.rests_on.max(self.highest);
+        Ok(open)
+    }
+
     /// Writes one run. Returns the updates to retry after a version conflict, and the items after the break of a chain.
     async fn run(&mut self, run: Run) -> Vec<PendingItem> {
         let may_break = run.chains.iter().any(|chain| chain.len() > 1);
@@ -357,7 +411,7 @@ impl Writer<'_> {
         let mut unwritten = Vec::new();
         for Link { pending, predecessor, planned } in links {
             let planned = planned.map(|planned| planned.and_then(|planned| self.require_room_to_show(&planned).map(|()| planned)));
-            let Some(Ok(Planned::Write { mut kind, condition, routing, shown })) = planned else {
+            let Some(Ok(Planned::Write { mut kind, condition, routing, mut shown })) = planned else {
                 if planned.is_none() {
                     progress.end_before(pending.position);
                 }
@@ -371,7 +425,13 @@ impl Writer<'_> {
             let is_piped = self.pipes_updates && matches!(pending.item.action, DocumentAction::Update(_));
             if is_piped && let WriteKind::Index { source } | WriteKind::Create { source } = &mut kind {
                 match pipelines::of_update(self.services, &self.index, &id, routing.clone(), source.clone()).await {
-                    Ok(Some(piped)) => *source = piped,
+                    Ok(Some(piped)) => {
+                        if let Some((_, shown)) = &mut shown {
+                            self.shown_bytes = self.shown_bytes + piped.len() as u64 - shown.len() as u64;
+                            shown.clone_from(&piped);
+                        }
+                        *source = piped;
+                    }
                     other => {
                         let outcome = other.map(|_| WriteResponse::dropped(&self.index.name, Some(&id), ANY_VERSION));
                         self.done.push((position, outcome));
@@ -503,14 +563,6 @@ impl Writer<'_> {
                         continue;
                     }
 
-                    let later = self.repeated.after(parsed.id(), self.operation_id(item.position));
-                    if let Err(error) = self.shard.refuse_overtaken(&parsed, later).await {
-                        self.rests_on = self.rests_on.max(self.shard.max_seq_no());
-                        progress.end_after_unexpected(item.position);
-                        ids.push(Err(error));
-                        continue;
-                    }
-
                     ids.push(Ok(parsed.id().to_owned()));
                     sequenced.push(parsed.expecting(progress.expected.get(&item.position).copied()));
                 }
@@ -524,11 +576,9 @@ impl Writer<'_> {
             }
         }
 
-        let mut forgotten = SeqNo::NONE;
-        planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
         let mut results = Vec::new();
         if !sequenced.is_empty() {
-            let written = self.shard.write(sequenced, self.context.deadline).await;
+            let written = self.shard.write_as(self.attempt, sequenced, self.context.deadline).await;
             if let Some(slow) = slow {
                 slow.end();
             }
@@ -551,9 +601,7 @@ impl Writer<'_> {
                 (Some(Ok(_)), Some(error)) => self.done.push((position, Err(error.clone()))),
                 (Some(Ok(id)), None) => match results.next() {
                     Some(Ok(result)) => {
-                        if result.seq_no > forgotten {
-                            self.rests_on = self.rests_on.max(result.seq_no);
-                        }
+                        self.rests_on = self.rests_on.max(result.seq_no);
                         self.settle_accepted(item, id, result, progress);
                     }
                     Some(Err(error)) => self.settle_refused(item, error, progress),

@@ -27,6 +27,13 @@ pub(super) struct Update<'a> {
 /// The name of OpenSearch's parser for this body, as error messages show it.
 const PARSER: &str = "UpdateRequest";
 
+/// Parses the body of an item. The `_source` parameters of its request come before those of the body.
+pub(super) fn parse_item(body: &super::UpdateBody, conditional: bool) -> Result<Update<'_>> {
+    let mut update = parse(&body.body, conditional)?;
+    update.source_filter = body.source_filter.clone().or(update.source_filter).filter(|filter| !filter.is_off());
+    Ok(update)
+}
+
 /// Parses a body. `conditional` tells whether the request has `if_seq_no` outside of it.
 pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     let mut update = Update { detect_noop: true, ..Update::default() };

@@ -64,12 +64,22 @@ impl Lease {
 
     /// Waits up to `limit` for a valid lease. Returns whether there is one.
     pub(crate) async fn wait(&self, limit: Duration) -> bool {
-        if self.runs() {
+        self.wait_until(limit, |until| clock::now() < until).await
+    }
+
+    /// Waits up to `limit` for a renewal that was requested at most `age_max` before this call. Returns whether there is one.
+    pub(crate) async fn wait_for_renewal(&self, age_max: Duration, limit: Duration) -> bool {
+        let now = clock::now();
+        self.wait_until(limit, |until| until + age_max >= now + NODE_LEASE).await
+    }
+
+    async fn wait_until(&self, limit: Duration, suffices: impl Fn(Instant) -> bool) -> bool {
+        if self.until.borrow().is_some_and(&suffices) {
             return true;
         }
         let mut until = self.until.subscribe();
-        let running = async { until.wait_for(|until| until.is_some_and(|until| clock::now() < until)).await.is_ok() };
-        clock::timeout(limit, running).await == Some(true)
+        let extended = async { until.wait_for(|until| until.is_some_and(&suffices)).await.is_ok() };
+        clock::timeout(limit, extended).await == Some(true)
     }
 
     fn extend(&self, sent: Instant) {

@@ -200,7 +200,7 @@ impl Inner {
         self.refresh_up_to(target).await
     }
 
-    async fn refresh_up_to(self: &Arc<Self>, target: SeqNo) -> Result<()> {
+    pub(super) async fn refresh_up_to(self: &Arc<Self>, target: SeqNo) -> Result<()> {
         let outcome = self
             .with_engine(move |inner, engine| {
                 planted!(RefreshedBeforeApplied, &inner.path, return inner.refresh(engine));

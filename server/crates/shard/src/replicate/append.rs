@@ -16,6 +16,7 @@ impl Inner {
     /// Queues operations that the leader has sequenced and requests their sync. Returns the last of them.
     fn queue_replicated(self: &Arc<Self>, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
         self.check()?;
+        self.note_arrival();
         let last = self.sequence_replicated(operations)?;
         self.work.times.lock().written = clock::now();
         if let Some((seq_no, _)) = last

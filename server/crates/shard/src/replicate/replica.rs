@@ -285,6 +285,7 @@ impl IndexShard {
         inner.wait_for_mapping(&operations, deadline).await?;
         inner.wait_for_indexing(&operations, deadline).await;
 
+        inner.note_arrival();
         let last = inner.sequence_as_replica(primary_term, previous, operations)?;
         inner.work.times.lock().written = started;
         // Advance now, so that operations that are already committed do not wait for the next sync.

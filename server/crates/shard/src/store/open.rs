@@ -185,7 +185,7 @@ impl OpenedStore {
             if is_held {
                 return;
             }
-            operation_ids.put(operation.operation_id, Sequenced::read_back(&operation, versions.get(&operation.id)), now);
+            operation_ids.put(operation.operation_id, Sequenced::read_back(&operation), now);
             versions.put(&operation.id, Version::of(&operation));
         };
         let log = Translog::open(&log_folder(&store), applied, note)?;

@@ -1,6 +1,8 @@
 //! Idempotent retries: a repeated operation is applied once and gets its original result.
 
 use super::*;
+use crate::write::operation_ids::RETRY_WINDOW;
+use crate::{Attempt, EarlierWrite, RetriedWrite};
 
 fn with_id(operation_id: u64, operation: WriteOperation) -> WriteOperation {
     WriteOperation { operation_id, ..operation }
@@ -29,19 +31,45 @@ fn answers(results: Vec<Result<WriteResult>>) -> Vec<WriteResult> {
 }
 
 #[tokio::test]
-async fn the_retry_of_a_refused_write_does_not_undo_a_later_write_of_its_request() {
+async fn a_retry_learns_what_was_applied_and_fences_the_attempts_before_it() {
     let store = TestStore::new();
     let shard = store.primary().await;
-    let create = |id| with_id(11, operation(id, WriteKind::Create { source: source("b") }, Condition::None));
-    let written = with_id(10, index("1", "a"));
-    assert_eq!(shard.refuse_overtaken(&shard.parse_any(create("1")), &[12]).await, Ok(()));
-    let first = shard.all(vec![written.clone(), create("1"), with_id(12, delete("1"))]).await;
-    assert!(matches!(first[..], [Ok(_), Err(_), Ok(_)]));
+    let attempt = |number| Attempt { batch: 10, number };
+    let parsed = |operation_id, id| vec![shard.parse_any(with_id(operation_id, index(id, "a")))];
+    let first = answers(shard.write_as(attempt(1), parsed(10, "1"), soon()).await.unwrap());
 
-    let retried = shard.refuse_overtaken(&shard.parse_any(create("1")), &[12]).await;
-    assert!(matches!(retried, Err(Error::VersionConflict { .. })), "{retried:?}");
-    assert_eq!(shard.refuse_overtaken(&shard.parse_any(written), &[11, 12]).await, Ok(()), "it gets its first result");
-    assert_eq!(shard.refuse_overtaken(&shard.parse_any(create("2")), &[12]).await, Ok(()), "the ids only collide");
+    let retried = [(10, "1"), (11, "2"), (10, "collides")];
+    let retried = retried.map(|(operation_id, id)| RetriedWrite { operation_id, id: id.to_owned(), wants_source: true });
+    let earlier = shard.recall(attempt(2), retried.into(), soon()).await.unwrap();
+    let applied = EarlierWrite::Applied { result: first[0], source: Some(source("a")) };
+    assert_eq!(earlier, [applied, EarlierWrite::NotApplied, EarlierWrite::NotApplied]);
+
+    let late = shard.write_as(attempt(1), parsed(11, "2"), soon()).await;
+    assert!(matches!(late, Err(Error::ShardNotReady { .. })), "{late:?}");
+    assert_eq!(answers(shard.write_as(attempt(2), parsed(11, "2"), soon()).await.unwrap())[0].version, 1);
+}
+
+#[tokio::test]
+async fn a_first_attempt_is_applied_although_its_operation_id_collides() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    for (batch, version) in [(9, 1), (10, 2)] {
+        let operations = vec![shard.parse_any(with_id(10, index("hot", "a")))];
+        let written = shard.write_as(Attempt { batch, number: Attempt::FIRST }, operations, soon()).await.unwrap();
+        assert_eq!(answers(written)[0].version, version);
+    }
+}
+
+#[tokio::test]
+async fn a_retry_is_told_when_its_operation_ids_are_forgotten() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    shard.one(with_id(10, index("1", "a"))).await.unwrap();
+    shard.inner.sequencer.lock().operation_ids.expire(SeqNo(0), clock::now() + RETRY_WINDOW);
+
+    let retried = [10, 11].map(|operation_id| RetriedWrite { operation_id, id: "1".to_owned(), wants_source: false });
+    let earlier = shard.recall(Attempt { batch: 10, number: 2 }, retried.into(), soon()).await.unwrap();
+    assert_eq!(earlier, [EarlierWrite::Forgotten, EarlierWrite::NotApplied]);
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! The write path of a primary: check conditions, assign sequence numbers, append to the translog, sync.
 
 pub(crate) mod async_durability;
+pub(crate) mod attempts;
 mod group_commit;
 mod id_filters;
 pub(crate) mod operation_ids;

@@ -3,6 +3,7 @@
 //! Conditions are checked against the version map, which includes pending operations. Ids that are not in the map are looked up in the
 //! current searcher. That lookup runs before the lock is taken, and is validated under the lock.
 
+use super::attempts::{Attempt, Fences};
 use super::operation_ids::{OperationIds, Sequenced};
 use crate::engine::{Version, VersionMap};
 use crate::operation::{
@@ -28,9 +29,6 @@ const SLOWED_WAIT_MAX: Duration = Duration::from_secs(10);
 /// The attempt limit for a lookup that refreshes keep invalidating. The last attempt falls back to a lookup under the lock.
 const LOOKUP_ATTEMPTS: usize = 3;
 
-/// How many records are read to tell whether a write was overtaken. One is enough unless the operation ids of two requests collide.
-const OVERTAKING_READS_MAX: usize = 8;
-
 /// The parsed document of an operation, which the primary keeps until it is indexed.
 pub(crate) struct Prepared {
     pub(crate) seq_no: SeqNo,
@@ -46,6 +44,7 @@ pub(crate) struct Sequencer {
     pub(crate) recovered_max_seq_no: Option<SeqNo>,
     pub(crate) versions: VersionMap,
     pub(crate) operation_ids: OperationIds,
+    pub(crate) fences: Fences,
     prepared: VecDeque<Prepared>,
     pub(crate) backlog: Backlog,
     pub(crate) last: SeqNo,
@@ -65,6 +64,7 @@ impl Sequencer {
             recovered_max_seq_no: None,
             versions: VersionMap::default(),
             operation_ids: OperationIds::default(),
+            fences: Fences::default(),
             prepared: VecDeque::new(),
             backlog: Backlog::new(buffer),
             last,
@@ -79,8 +79,7 @@ impl Sequencer {
         let Some(last) = operations.last() else { return };
         let now = clock::now();
         for operation in operations {
-            let sequenced = Sequenced::read_back(operation, self.versions.get(&operation.id));
-            self.operation_ids.put(operation.operation_id, sequenced, now);
+            self.operation_ids.put(operation.operation_id, Sequenced::read_back(operation), now);
             self.versions.put(&operation.id, Version::of(operation));
         }
         self.backlog.add(last.seq_no, operations.iter().map(|operation| operation.bytes()).sum());
@@ -212,21 +211,6 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
 /// The original results of the retried operations of a batch, by operation id.
 type Replays = HashMap<u64, Option<WriteResult>>;
 
-impl Sequenced {
-    /// Reconstructs the outcome of a translog operation. `before` is the previous operation on the document, if known; tombstones are
-    /// known. Without `before`, a version above 1 implies that the document existed.
-    pub(crate) fn read_back(operation: &LoggedOperation, before: Option<Version>) -> Sequenced {
-        let existed = before.map_or(operation.version > 1, |before| !before.deleted);
-        let outcome = match (&operation.kind, existed) {
-            (LoggedKind::Delete, true) => WriteOutcome::Deleted,
-            (LoggedKind::Delete, false) => WriteOutcome::NotFound,
-            (LoggedKind::Index { .. }, true) => WriteOutcome::Updated,
-            (LoggedKind::Index { .. }, false) => WriteOutcome::Created,
-        };
-        Sequenced { seq_no: operation.seq_no, op_term: operation.op_term, outcome }
-    }
-}
-
 /// The results of id lookups in one searcher.
 struct Lookups {
     checkpoint: SeqNo,
@@ -244,34 +228,67 @@ impl Inner {
         operations.iter().filter(unknown).map(|operation| operation.id().to_owned()).collect()
     }
 
-    /// Reads the original results of retried operations, by operation id. An id that collides with an operation on another document maps to
+    /// Reads the original results of retried operations, by operation id. An id that only collides with that of another operation maps to
     /// `None`.
-    async fn find_replays(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Replays> {
-        let known: Vec<(u64, String, Sequenced)> = {
+    async fn find_replays(self: &Arc<Self>, operations: &[ParsedOperation], attempt: Attempt) -> Result<Replays> {
+        let mut replays = Replays::new();
+        let mut known: Vec<(u64, String, Sequenced)> = Vec::new();
+        {
             let sequencer = self.sequencer.lock();
-            let known = |operation: &ParsedOperation| {
+            for operation in operations {
                 let operation_id = operation.operation.operation_id;
-                let sequenced = sequencer.operation_ids.get(operation_id)?;
-                Some((operation_id, operation.id().to_owned(), sequenced))
-            };
-            operations.iter().filter_map(known).collect()
-        };
-
+                let Some(sequenced) = sequencer.operation_ids.get(operation_id) else { continue };
+                // A retry that had reached this primary would have fenced the first attempt, so the operation is of another request.
+                if attempt.is_first() && sequencer.role == Role::Primary(sequenced.op_term) {
+                    replays.insert(operation_id, None);
+                } else {
+                    known.push((operation_id, operation.id().to_owned(), sequenced));
+                }
+            }
+        }
         if known.is_empty() {
-            return Ok(Replays::new());
+            return Ok(replays);
         }
 
         let owned = self.clone();
         blocking::run(move || {
-            let mut replays = Replays::with_capacity(known.len());
-            for (operation_id, id, Sequenced { seq_no, op_term, outcome }) in known {
-                let first = owned.log.read(seq_no, seq_no, 1)?.into_iter().next();
-                let first = first.filter(|first| first.operation_id == operation_id && first.id == id && first.op_term == op_term);
-                replays.insert(operation_id, first.map(|first| WriteResult { seq_no, op_term, version: first.version, outcome }));
+            for (operation_id, id, sequenced) in known {
+                let first = owned.read_sequenced(operation_id, &id, sequenced)?;
+                replays.insert(operation_id, first.map(|first| sequenced.result(first.version)));
             }
             Ok(replays)
         })
         .await
+    }
+
+    /// Returns the primary term under which this copy sequences writes.
+    pub(super) fn term_for_writes(&self, sequencer: &Sequencer) -> Result<PrimaryTerm> {
+        match sequencer.role {
+            Role::Primary(primary_term) => Ok(primary_term),
+            Role::Closed => Err(self.closed()),
+            Role::Inactive | Role::Follower(_) | Role::Replica(_) => {
+                Err(Error::ShardNotReady { reason: format!("{} is not the active primary", self.shard) })
+            }
+        }
+    }
+
+    /// Waits until an answer may rest on the operation with this sequence number and op term.
+    pub(super) async fn wait_until_acknowledgeable(self: &Arc<Self>, operation: (SeqNo, PrimaryTerm), deadline: Instant) -> Result<()> {
+        let (seq_no, _) = operation;
+        let is_early = self.acknowledges_early();
+        let reached = |progress: &Progress| {
+            let written = is_early && progress.written >= seq_no && progress.copied >= seq_no;
+            let mut committed = progress.global;
+            planted!(AcknowledgedBeforeCopies, committed = committed.max(progress.local));
+            written || committed >= seq_no
+        };
+        self.wait_for_write(deadline, operation, reached).await?;
+
+        if is_early {
+            let mut last = self.work.last_acknowledged_early.lock();
+            *last = seq_no.max(*last);
+        }
+        Ok(())
     }
 
     async fn look_up(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Lookups> {
@@ -335,22 +352,20 @@ impl Inner {
     fn sequence(
         &self,
         operations: &mut Vec<ParsedOperation>,
+        attempt: Attempt,
         replays: &Replays,
         lookups: &Lookups,
-        last_attempt: bool,
+        is_last_lookup: bool,
     ) -> Result<Option<Batch>> {
         let mut sequencer = self.sequencer.lock();
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
         }
 
-        let op_term = match sequencer.role {
-            Role::Primary(primary_term) => primary_term,
-            Role::Closed => return Err(self.closed()),
-            Role::Inactive | Role::Follower(_) | Role::Replica(_) => {
-                return Err(Error::ShardNotReady { reason: format!("{} is not the active primary", self.shard) });
-            }
-        };
+        let op_term = self.term_for_writes(&sequencer)?;
+        if !sequencer.fences.admits(attempt) {
+            return Err(self.superseded());
+        }
         self.check_space()?;
         sequencer.backlog.admit(&self.shard)?;
 
@@ -372,7 +387,7 @@ impl Inner {
                 || self.searcher.load().searcher.num_docs() == 0
         });
         let stale = !(lookups_hold && complete);
-        if stale && !last_attempt {
+        if stale && !is_last_lookup {
             return Ok(None);
         }
 
@@ -534,8 +549,21 @@ impl IndexShard {
     ///
     /// # Cancel safety
     /// Dropping the call after it was first polled leaves the outcome unknown, as a timeout does.
-    #[tandem_common::boxed]
     pub async fn write(&self, operations: Vec<ParsedOperation>, deadline: Instant) -> Result<Vec<Result<WriteResult>>> {
+        self.write_as(Attempt::UNCOUNTED, operations, deadline).await
+    }
+
+    /// As [`Self::write`], for a sender that counts its attempts.
+    ///
+    /// # Errors
+    /// Also [`Error::ShardNotReady`] if a later attempt has [arrived](Self::recall).
+    #[tandem_common::boxed]
+    pub async fn write_as(
+        &self,
+        attempt: Attempt,
+        operations: Vec<ParsedOperation>,
+        deadline: Instant,
+    ) -> Result<Vec<Result<WriteResult>>> {
         let inner = &self.inner;
         inner.check()?;
         if let Some(operation) = operations.iter().find(|operation| operation.dynamic_update().is_some()) {
@@ -553,73 +581,29 @@ impl IndexShard {
             WriteKind::Delete => None,
         }));
 
-        let mut attempt = 0;
+        let mut lookup_count = 0;
         let batch = loop {
-            attempt += 1;
-            let replays = inner.find_replays(&operations).await?;
+            lookup_count += 1;
+            let replays = inner.find_replays(&operations, attempt).await?;
             let lookups = inner.look_up(&operations).await?;
-            if let Some(batch) = inner.sequence(&mut operations, &replays, &lookups, attempt >= LOOKUP_ATTEMPTS)? {
+            inner.note_arrival();
+            if let Some(batch) = inner.sequence(&mut operations, attempt, &replays, &lookups, lookup_count >= LOOKUP_ATTEMPTS)? {
                 break batch;
             }
         };
 
         inner.work.times.lock().written = started;
-        let is_early = inner.acknowledges_early();
         if inner.log.has_pending() {
             inner.wake_log();
         }
-
-        if let Some((seq_no, op_term)) = batch.rests_on {
-            let reached = |progress: &Progress| {
-                let written = is_early && progress.written >= seq_no && progress.copied >= seq_no;
-                let mut committed = progress.global;
-                planted!(AcknowledgedBeforeCopies, committed = committed.max(progress.local));
-                written || committed >= seq_no
-            };
-            inner.wait_for_write(deadline, (seq_no, op_term), reached).await?;
-            if is_early {
-                let mut last = inner.work.last_acknowledged_early.lock();
-                *last = seq_no.max(*last);
-            }
+        if let Some(operation) = batch.rests_on {
+            inner.wait_until_acknowledgeable(operation, deadline).await?;
         }
 
         let took = clock::now().saturating_duration_since(started);
         inner.counters.indexing.add(batch.indexed, if batch.indexed > 0 { took } else { Duration::ZERO });
         inner.counters.delete.add(batch.deleted, if batch.indexed == 0 { took } else { Duration::ZERO });
         Ok(batch.results)
-    }
-
-    /// Checks that a write would not be applied after a later write of its request to the same document. `later` has the operation ids
-    /// of those, ascending. A noop or a refused write leaves no record, so its retry would be decided anew, and could undo them.
-    ///
-    /// # Errors
-    /// A version conflict if one of `later` has been sequenced and this write has not.
-    pub async fn refuse_overtaken(&self, operation: &ParsedOperation, later: &[u64]) -> Result<()> {
-        let Some(&last) = later.last() else { return Ok(()) };
-        let sequenced: Vec<(u64, SeqNo)> = {
-            let sequencer = self.inner.sequencer.lock();
-            if !sequencer.operation_ids.is_skipped(operation.operation.operation_id, last) {
-                return Ok(());
-            }
-            let known = later.iter().filter_map(|&id| sequencer.operation_ids.get(id).map(|known| (id, known.seq_no)));
-            known.take(OVERTAKING_READS_MAX).collect()
-        };
-
-        let inner = Arc::clone(&self.inner);
-        let id = operation.id().to_owned();
-        blocking::run(move || {
-            for (operation_id, seq_no) in sequenced {
-                let logged = inner.log.read(seq_no, seq_no, 1)?.into_iter().next();
-                if logged.is_some_and(|logged| logged.operation_id == operation_id && logged.id == id) {
-                    inner.counters.version_conflicts.fetch_add(1, Ordering::Relaxed);
-                    return Err(
-                        inner.conflict(&id, "the request was retried, and a later item has already changed the document".to_owned())
-                    );
-                }
-            }
-            Ok(())
-        })
-        .await
     }
 
     /// Whether it refuses operations because the disk is full.
@@ -650,7 +634,7 @@ mod tests {
         shard.one(twin.clone()).await.unwrap();
         let mut operations = vec![shard.parse(twin).unwrap()];
         let lookups = shard.inner.look_up(&operations).await.unwrap();
-        assert!(shard.inner.sequence(&mut operations, &Replays::new(), &lookups, true).unwrap().is_none());
+        assert!(shard.inner.sequence(&mut operations, Attempt::UNCOUNTED, &Replays::new(), &lookups, true).unwrap().is_none());
         assert_eq!((operations.len(), shard.stats().max_seq_no), (1, 0));
     }
 

@@ -17,6 +17,7 @@ use std::time::Duration;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Action, Context, IndexUuid, Result, Subject, join_all};
 use tandem_query::{Awaited, SearchSource, Slice};
+use tandem_shard::Freshness;
 use tandem_state::resolve::IndexNames;
 
 /// Which contexts to open.
@@ -120,6 +121,7 @@ pub(crate) async fn open(services: &Services, context: &Context, request: OpenRe
 /// cluster.
 #[tandem_common::boxed]
 pub(super) async fn open_in_cluster(services: &Services, context: &Context, request: OpenRequest, remote_user: &str) -> Result<Outcomes> {
+    shards::await_recent_state(services, context, request.preference.as_deref()).await?;
     let mut aliases = SearchSource::default();
     lookups::resolve(services, context, &request.indices, &mut aliases).await?;
     let mut targets = shards::targets(services, &request.indices, &aliases, request.routing.as_deref())?;
@@ -140,6 +142,7 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
             awaited: request.awaited.clone(),
             cluster: request.cluster.clone(),
             owner: owner.clone(),
+            prefers_local: shards::freshness(preference) == Freshness::Committed,
         };
         let opened = shard.open_any(services, context, &target, preference).await;
         opened.map_err(|error| shards::failure(&services.cluster, target.index.name.clone(), target.shard, error))
@@ -168,6 +171,9 @@ pub struct OpenShard {
     cluster: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     owner: Option<String>,
+    /// The request has `preference=_local`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    prefers_local: bool,
 }
 
 impl OpenShard {
@@ -192,7 +198,8 @@ impl OpenShard {
         if let Some(awaited) = &self.awaited {
             local_query::show(&shard, awaited).await?;
         }
-        shards::begin_search(&services.cluster.state(), &shard).await;
+        let freshness = if self.prefers_local { Freshness::Committed } else { Freshness::Acknowledged };
+        shards::begin_search(&services.cluster.state(), &shard, freshness, context.remaining()).await?;
         let mut searcher = shards::searcher(&services.cluster.state(), &shard);
         if let Some(cluster) = &self.cluster {
             searcher.shard.index = format!("{cluster}:{}", searcher.shard.index);

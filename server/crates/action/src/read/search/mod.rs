@@ -51,12 +51,33 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     }
 }
 
+/// Runs a search whose hits are stored or deleted. The default pipeline of its indices selects them, as it does for a search that previews
+/// them. It changes neither the hits nor what is asked of each.
+///
+/// # Errors
+/// As [`execute`].
+#[tandem_common::boxed]
+pub(crate) async fn execute_for_documents(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
+    let mut request = request;
+    let names_pipeline = request.pipeline.is_some() || request.source.search_pipeline.is_some();
+    if !names_pipeline {
+        let mut preview = request.clone();
+        begin(services, context, &mut preview).await?;
+        search_pipelines::begin(services, &mut preview).await?;
+
+        request.source.query = preview.source.query;
+        request.source.min_score = preview.source.min_score;
+        request.pipeline = Some(search_pipelines::NONE.to_owned());
+    }
+    execute(services, context, request).await
+}
+
 #[tandem_common::boxed]
 async fn with_pipeline(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let began = clock::now();
     let mut request = request;
     request.validate()?;
-    cut(services, context, &mut request)?;
+    begin(services, context, &mut request).await?;
     if request.source.timeout.is_none() {
         request.source.timeout = DEFAULT_SEARCH_TIMEOUT.get(&services.cluster_settings());
     }
@@ -75,15 +96,23 @@ async fn with_pipeline(services: &Services, context: &Context, request: SearchRe
     Ok(response)
 }
 
+/// Waits for a recent cluster state, unless the request has a point in time, and [narrows](narrow) the request.
+pub(super) async fn begin(services: &Services, context: &Context, request: &mut SearchRequest) -> Result<()> {
+    if request.source.pit.is_none() {
+        super::shards::await_recent_state(services, context, request.preference.as_deref()).await?;
+    }
+    narrow(services, context, request)
+}
+
 /// Narrows the request to the indices that the user may search. A point in time is authorized by the nodes that hold its contexts.
-pub(super) fn cut(services: &Services, context: &Context, request: &mut SearchRequest) -> Result<()> {
+pub(super) fn narrow(services: &Services, context: &Context, request: &mut SearchRequest) -> Result<()> {
     if request.source.pit.is_none() {
         request.indices = access::cut(&services.access, context, &[permission::SEARCH], &request.indices)?;
     }
     Ok(())
 }
 
-/// Runs a search that has been validated and narrowed by [`cut`], without the default timeout.
+/// Runs a search that has been validated and [narrowed](narrow), without the default timeout.
 #[tandem_common::boxed]
 pub(super) async fn run(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let mut request = request;

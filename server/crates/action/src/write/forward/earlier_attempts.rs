@@ -1,6 +1,7 @@
 //! Chooses the error of a write that failed several times, so that it never says "not applied" when an earlier attempt may have been.
 
-use tandem_common::Error;
+use crate::write::retries;
+use tandem_common::{Error, ErrorKind};
 
 /// The error of earlier attempts of one write that may have been applied.
 #[derive(Debug, Default)]
@@ -22,9 +23,7 @@ impl EarlierAttempts {
 
     /// Returns the error for the client, given that of the last attempt.
     pub(super) fn settle(self, last: Error, was_sent: bool) -> Error {
-        // These errors prove that the write is not stored: the primary detects a replay before a conflict, an invalid document is never
-        // indexed, and a deleted index has no documents.
-        let is_conclusive = matches!(last.status(), 400 | 404 | 409);
+        let is_conclusive = retries::is_conclusive(&last);
         match self.0 {
             Some(earlier) if !is_conclusive && !was_sent => earlier,
             Some(earlier) if !is_conclusive && earlier != last => unknown(last),
@@ -37,6 +36,7 @@ impl EarlierAttempts {
 fn unknown(cause: Error) -> Error {
     match cause {
         Error::Timeout { .. } => cause,
+        _ if cause.is(ErrorKind::OutcomeUnknown) => cause,
         _ => Error::Timeout { reason: format!("an earlier attempt of the write may have been applied; the last one failed: {cause}") },
     }
 }

@@ -21,8 +21,8 @@ pub(super) use left_out::refuse_left_out;
 pub use names::group_for_new;
 pub(super) use names::{UnknownNames, create_missing, prepare};
 
-use super::route;
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
+use super::{retries, route};
 use crate::Services;
 use attempt::Attempt;
 use destination::Destination;
@@ -44,6 +44,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 const PAUSE_SPREAD: Duration = Duration::from_millis(20);
 /// No retry begins later than this, whatever the request's timeout: a shard remembers an operation id for 90 seconds.
 const RETRIES_MAX: Duration = Duration::from_secs(80);
+/// A retry here counts for this many attempts, so that it fences all the retries that the leader has made of the attempt before.
+const ATTEMPTS_OF_A_LEADER: u64 = 1 << 32;
 /// How long a write to a regular index waits for the leader lease. Long enough for a switchover, short enough that a partitioned cluster
 /// fails fast.
 const LEADER_LEASE_WAIT: Duration = Duration::from_secs(2);
@@ -171,7 +173,7 @@ pub(super) async fn execute(
                     let reason = format!("[{}] was retired while the write was under way", bulk.index.name);
                     done.push((position, Err(earlier.settle(Error::UnavailableShards { reason }, false))));
                 }
-                Err(error) if has_time && should_retry(&error, is_here, was_forwarded) => {
+                Err(error) if has_time && should_retry(retries::last_refusal(&error), is_here, was_forwarded) => {
                     if was_sent {
                         earlier.note(error);
                     }
@@ -186,6 +188,9 @@ pub(super) async fn execute(
             return done;
         }
 
+        if was_sent {
+            bulk.count_attempts(ATTEMPTS_OF_A_LEADER);
+        }
         planted!(ForwardedUnderNewId, bulk.first_operation_id = operation_id());
         clock::timeout(pause, route::newer_than(services.cluster.watch(), state.version)).await;
     }

@@ -32,7 +32,7 @@ settings! {
     LEADER_CHECK_RETRIES: i64 = "cluster.fault_detection.leader_check.retry_count", "2", int(1);
     /// Sends searches to the copies that respond fastest, instead of round robin.
     ADAPTIVE_REPLICA_SELECTION: bool = "cluster.routing.use_adaptive_replica_selection", "true", Bool;
-    /// What is blocked without a cluster manager: always writes, and with the value all, reads too.
+    /// What is blocked without a cluster manager: writes, searches without preference=_local, and with the value all, every read.
     NO_CLUSTER_MANAGER_BLOCK: String = "cluster.no_cluster_manager_block", "metadata_write", OneOf(&["all", "write", "metadata_write"]);
     /// Blocks writes and metadata changes in the whole cluster.
     CLUSTER_READ_ONLY: bool = "cluster.blocks.read_only", "false", Bool;

@@ -1,0 +1,130 @@
+//! What a write is answered after Tandem has sent it again: the answer of its first attempt, or that its outcome is unknown.
+//!
+//! An update must not be planned twice. Its second plan would start from its own result, and end in a conflict, a noop or another value.
+
+use super::shard_bulk::ShardItem;
+use super::{DocumentAction, update_body};
+use bytes::Bytes;
+use std::collections::HashMap;
+use tandem_common::env::clock::Instant;
+use tandem_common::{Error, ErrorKind, Result};
+use tandem_query::SourceFilter;
+use tandem_shard::{Attempt, Condition, EarlierWrite, IndexShard, RetriedWrite, WriteResult};
+
+/// An item of a retried bulk, by what the earlier attempts have done with it.
+pub(super) enum Recalled {
+    /// It has this result. `shown` is the filter and the source for the `get` section of its response.
+    Applied { id: String, result: WriteResult, shown: Option<(SourceFilter, Bytes)> },
+    /// It is not applied, and may be now.
+    Open(ShardItem),
+    /// It must not be applied, and its answer is not known.
+    Unknown(Error),
+}
+
+/// Asks the primary about the items of a bulk that may have been sent before. Keeps their positions and their order.
+pub(super) async fn recall(
+    shard: &IndexShard,
+    attempt: Attempt,
+    first_operation_id: u64,
+    items: Vec<(usize, ShardItem)>,
+    deadline: Instant,
+) -> Result<Vec<(usize, Recalled)>> {
+    let mut filters = Vec::with_capacity(items.len());
+    let mut writes = Vec::with_capacity(items.len());
+    for (position, item) in &items {
+        let filter = source_filter(item);
+        let operation_id = first_operation_id.saturating_add(*position as u64);
+        writes.push(RetriedWrite { operation_id, id: item.id.clone(), wants_source: filter.is_some() });
+        filters.push(filter);
+    }
+    let earlier = shard.recall(attempt, writes, deadline).await?;
+
+    let mut last_applied: HashMap<String, usize> = HashMap::new();
+    for ((position, item), earlier) in items.iter().zip(&earlier) {
+        if matches!(earlier, EarlierWrite::Applied { .. }) {
+            last_applied.insert(item.id.clone(), *position);
+        }
+    }
+
+    let mut recalled = Vec::with_capacity(items.len());
+    for (((position, item), earlier), filter) in items.into_iter().zip(earlier).zip(filters) {
+        let is_overtaken = last_applied.get(&item.id).is_some_and(|last| *last > position);
+        let outcome = match earlier {
+            EarlierWrite::Applied { result, source } => {
+                let shown = filter.map(|filter| (filter, source.unwrap_or_default()));
+                Recalled::Applied { id: item.id, result, shown }
+            }
+            // Under a generated id, a second write only replaces the first. The client's own retry would add a document.
+            EarlierWrite::Forgotten if !item.generated => {
+                Recalled::Unknown(unknown("the shard no longer knows whether it was applied", None))
+            }
+            // A noop or a refusal leaves no record. Deciding it anew would put it after the later item, which it could undo.
+            EarlierWrite::NotApplied if is_overtaken => {
+                Recalled::Unknown(unknown("it has changed nothing, but a later item of the request has changed the document since", None))
+            }
+            EarlierWrite::Forgotten | EarlierWrite::NotApplied => Recalled::Open(item),
+        };
+        recalled.push((position, outcome));
+    }
+    Ok(recalled)
+}
+
+/// Returns the filter with which an update asks for the new source.
+fn source_filter(item: &ShardItem) -> Option<SourceFilter> {
+    let DocumentAction::Update(body) = &item.action else { return None };
+    update_body::parse_item(body, item.condition != Condition::None).ok()?.source_filter
+}
+
+/// Whether the error of a retry proves that no attempt was applied. The primary judges a document only after it has recalled the earlier
+/// attempts, whereas blocks, limits and a missing index stop a retry before that.
+pub(super) fn is_conclusive(error: &Error) -> bool {
+    matches!(error.status(), 400 | 404 | 409) && !matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. })
+}
+
+/// Withdraws the claim that nothing was written from the error of a retry.
+pub(super) fn after_retry(error: Error) -> Error {
+    match error {
+        Error::NothingWritten { reason } => Error::UnavailableShards { reason },
+        // The new index does not know the operation id.
+        error if error.is(ErrorKind::IndexAltered) => Error::UnavailableShards {
+            reason: "the index was altered, and an earlier attempt of the write may have been applied".to_owned(),
+        },
+        error if error.status() < 500 && !is_conclusive(&error) => {
+            unknown("it may have been applied before the retry was refused", Some(error))
+        }
+        error => error,
+    }
+}
+
+/// Returns the refusal that [`after_retry`] has wrapped, or else the error itself.
+pub(super) fn last_refusal(error: &Error) -> &Error {
+    match error.cause() {
+        Some(cause) if error.is(ErrorKind::OutcomeUnknown) => cause,
+        _ => error,
+    }
+}
+
+fn unknown(why: &str, cause: Option<Error>) -> Error {
+    ErrorKind::OutcomeUnknown.caused_by(format!("the write was sent to its shard again, and its outcome is unknown: {why}"), cause)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_verdict_on_the_document_stays_a_refusal_after_a_retry() {
+        let table = [
+            (Error::illegal_argument("the script has failed"), 400),
+            (Error::IndexNotFound { index: "i".to_owned() }, 500),
+            (Error::disk_full_block("i"), 500),
+            (Error::Forbidden { reason: "no".to_owned() }, 500),
+            (Error::Timeout { reason: "late".to_owned() }, 504),
+        ];
+        for (error, status) in table {
+            let answered = after_retry(error.clone());
+            assert_eq!(answered.status(), status, "{error}");
+            assert_eq!(last_refusal(&answered), &error);
+        }
+    }
+}
