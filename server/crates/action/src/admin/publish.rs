@@ -4,9 +4,14 @@ use super::Acknowledged;
 use crate::Services;
 use crate::ask::ask;
 use crate::requests::AwaitApplied;
-use tandem_common::{Context, Result};
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, NodeId, Result};
 use tandem_state::command::Command;
-use tandem_state::{ClusterState, resolve};
+use tandem_state::{ClusterState, DiskFault, resolve};
+
+/// How soon a node is asked again after a failed call.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Submits the command. It is acknowledged if every node has applied it before the deadline.
 pub async fn publish(services: &Services, context: &Context, command: Command) -> Result<Acknowledged> {
@@ -15,10 +20,31 @@ pub async fn publish(services: &Services, context: &Context, command: Command) -
     Ok(Acknowledged { acknowledged: await_applied(services, context, &state).await })
 }
 
-/// Waits until every node has applied `state`. Returns `false` if one has not by the deadline.
+/// Waits until every node has applied `state`, or has left the cluster. Returns `false` if one has done neither by the deadline.
 pub async fn await_applied(services: &Services, context: &Context, state: &ClusterState) -> bool {
-    let asked: Vec<_> =
-        state.nodes.keys().map(|node| ask(services, context, node, AwaitApplied(state.version), context.remaining())).collect();
-    let responses = tandem_common::join_all(asked).await;
-    responses.iter().all(|response| matches!(response, Ok(true)))
+    let waits = state.nodes.keys().map(|node| await_node(services, context, node, state.version));
+    tandem_common::join_all(waits).await.into_iter().all(|is_settled| is_settled)
+}
+
+async fn await_node(services: &Services, context: &Context, node: &NodeId, version: u64) -> bool {
+    // Such a node serves nothing until it has caught up.
+    let is_out = |state: &ClusterState| {
+        let has_stalled = state.faulty_disks.get(node).is_some_and(|disk| matches!(disk.fault, DiskFault::Stalled | DiskFault::Failing));
+        has_stalled || !state.nodes.contains_key(node)
+    };
+    let has_applied = async {
+        loop {
+            match ask(services, context, node, AwaitApplied(version), context.remaining()).await {
+                Ok(has_applied) => return has_applied,
+                Err(_) if context.remaining().is_zero() => return false,
+                Err(_) => clock::sleep(RETRY_INTERVAL).await,
+            }
+        }
+    };
+
+    tokio::select! {
+        biased;
+        has_applied = has_applied => has_applied,
+        Some(()) = services.cluster.wait_for(context, |state| is_out(state).then_some(())) => true,
+    }
 }

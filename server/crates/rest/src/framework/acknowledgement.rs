@@ -4,9 +4,10 @@ use crate::{App, Call};
 use std::time::Duration;
 use tandem_action::admin::publish::await_applied;
 use tandem_common::Context;
+use tandem_common::env::clock;
 
-/// The longest wait for the other nodes. The change is committed by then, so a slow node does not fail the request.
-const APPLY_WAIT: Duration = Duration::from_secs(1);
+/// The other nodes get the rest of the request's timeout, and at least this long.
+const APPLY_WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// What the names of the actions begin with. Refreshes and flushes change no metadata, and replication has waits of its own.
 const FAMILIES: [&str; 4] = ["indices:admin/", "cluster:admin/indices/", "cluster:admin/ingest/", "cluster:admin/settings/"];
@@ -28,12 +29,14 @@ impl MetadataChange {
         })
     }
 
-    /// Waits until every node has applied what this one has, if that has changed meanwhile.
+    /// Waits until every node has applied what this one has, if that has changed meanwhile. Returns `false` if one has not in time.
     #[tandem_common::boxed]
-    pub(super) async fn await_other_nodes(&self) {
+    pub(super) async fn await_other_nodes(&self) -> bool {
         let state = self.app.services.cluster.state();
-        if state.version > self.version_before && state.nodes.len() > 1 {
-            await_applied(&self.app.services, &self.context.within(APPLY_WAIT), &state).await;
+        if state.version == self.version_before || state.nodes.len() <= 1 {
+            return true;
         }
+        let deadline = self.context.deadline.max(clock::now() + APPLY_WAIT_MIN);
+        await_applied(&self.app.services, &Context { deadline, ..self.context.clone() }, &state).await
     }
 }

@@ -62,6 +62,18 @@ enum Content {
 }
 
 impl Response {
+    /// Sets `acknowledged` to `false`, if the body has it.
+    pub(super) fn unacknowledged(mut self) -> Self {
+        if let Content::Json(bytes) = &mut self.content
+            && let Ok(mut body) = serde_json::from_slice::<serde_json::Value>(bytes)
+            && let Some(acknowledged) = body.get_mut("acknowledged")
+        {
+            *acknowledged = false.into();
+            *bytes = body.to_string().into_bytes();
+        }
+        self
+    }
+
     fn new(status: u16, content: Content) -> Self {
         Self { status, content, headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
     }

@@ -138,8 +138,10 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
                     budget::serve_read(handled).await.map(Response::repeatable)
                 } else {
                     let response = budget::serve_change(handled).await?;
-                    if let Some(change) = change {
-                        change.await_other_nodes().await;
+                    if let Some(change) = change
+                        && !change.await_other_nodes().await
+                    {
+                        return Ok(response.unacknowledged());
                     }
                     Ok(response)
                 }
