@@ -19,14 +19,16 @@ pub mod wide;
 pub use report::Report;
 pub use size::Size;
 
+use crate::checkers::crowd::FinalDocument;
 use crate::checkers::{self, Kind, Violation};
 use crate::client::Client;
 use crate::cluster::{Plan, TestCluster};
-use crate::history::RunClock;
+use crate::history::{Micros, RunClock};
 use crate::random::Random;
-use crate::workloads::{Load, Shared, Workloads, metadata};
+use crate::workloads::{Load, Records, Shared, Workloads, crowd, metadata};
 use nemesis::Fault;
-use serde_json::json;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::PoisonError;
 use std::time::{Duration, Instant};
@@ -63,6 +65,8 @@ pub struct Options {
     pub fault: (Duration, Duration),
     /// Replicas of each shard.
     pub replicas: u32,
+    /// Settings of the nodes.
+    pub settings: &'static [&'static str],
     /// Variables in the environment of the nodes.
     pub variables: Vec<(String, String)>,
     /// Whether the run ends at the first violation of a `sought` kind.
@@ -83,7 +87,16 @@ pub enum Until {
 impl Options {
     /// Returns options with every fault and a load that two CPUs can handle, for three nodes or the size that the environment gives.
     pub fn new(name: &str, seed: u64, until: Until) -> Self {
-        let load = Load { set: 2, bulk: 160, registers: 4, sessions: 1, metadata: 1, pause: Duration::from_millis(12) };
+        let load = Load {
+            set: 2,
+            bulk: 160,
+            registers: 4,
+            sessions: 1,
+            metadata: 1,
+            pause: Duration::from_millis(12),
+            crowd: 16,
+            crowd_pause: Duration::from_millis(200),
+        };
         Self {
             name: name.to_owned(),
             seed,
@@ -94,6 +107,7 @@ impl Options {
             calm: Duration::from_millis(400),
             fault: (Duration::from_millis(1_000), Duration::from_millis(3_000)),
             replicas: 1,
+            settings: &[],
             variables: Vec::new(),
             stop_when_found: false,
             sought: Vec::new(),
@@ -110,7 +124,7 @@ pub fn run(program: &str, options: &Options) -> Report {
     let own_network = options.faults.iter().any(Fault::needs_network);
     // One small disk is enough: the primaries and the cluster manager keep moving between nodes.
     let small_disks = usize::from(options.faults.iter().any(Fault::needs_disk));
-    let plan = Plan { settings: &[], variables: &variables, own_network, small_disks, links: None, zones: options.size.zones };
+    let plan = Plan { settings: options.settings, variables: &variables, own_network, small_disks, links: None, zones: options.size.zones };
     let mut cluster = TestCluster::start_as(program, &options.name, options.size.nodes, &plan);
     options.size.set_up(&nodes_of(&cluster)).expect("the cluster can be set up");
     let clock = RunClock::start();
@@ -171,11 +185,17 @@ fn round(cluster: &mut TestCluster, workloads: &Workloads, options: &Options, fa
         if green {
             violations = check(&nodes, shared, staleness(options));
         }
+        if options.faults.iter().all(Fault::is_harmless) {
+            let failures = std::mem::take(&mut shared.records().crowd.failures);
+            violations
+                .extend(failures.into_iter().map(|(span, failure)| Violation::new(Kind::WrongAnswer, format!("{span:?}: {failure}"))));
+        }
         report.note_terms(&shared.records());
         let full = shared.records().set.len() >= DOCUMENTS_OF_AN_INDEX;
         if (full || (report.rounds + 1).is_multiple_of(ROUNDS_OF_AN_INDEX)) && violations.is_empty() && green {
             let mut records = shared.records();
-            for index in [records.set_index(), records.register_index(), records.session_index()] {
+            let [busy, idle] = records.crowd_indices();
+            for index in [records.set_index(), records.register_index(), records.session_index(), busy, idle] {
                 // Best effort: a leftover index only wastes resources.
                 let _ = cluster.any().client().json("DELETE", &format!("/{index}"), None);
             }
@@ -200,6 +220,9 @@ pub fn create_indices(client: &Client, replicas: u32) -> io::Result<()> {
 }
 
 fn create_generation(client: &Client, generation: usize, replicas: u32) -> io::Result<()> {
+    for index in (Records { generation, ..Records::default() }).crowd_indices() {
+        put_index(client, &index, &crowd::index_definition(replicas))?;
+    }
     [("set", 2), ("reg", 1), ("ses", 1)]
         .into_iter()
         .try_for_each(|(kind, shards)| create(client, &format!("{kind}-{generation}"), shards, replicas))
@@ -213,7 +236,11 @@ fn create(client: &Client, index: &str, shards: u32, replicas: u32) -> io::Resul
         },
         "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}},
     });
-    match client.json("PUT", &format!("/{index}"), Some(&body))? {
+    put_index(client, index, &body)
+}
+
+fn put_index(client: &Client, index: &str, definition: &Value) -> io::Result<()> {
+    match client.json("PUT", &format!("/{index}"), Some(definition))? {
         (200, _) => Ok(()),
         (status, answer) => Err(io::Error::other(format!("[{index}] was not created: {status} {answer}"))),
     }
@@ -236,12 +263,30 @@ pub fn check(nodes: &survey::Nodes, shared: &Shared, staleness: Duration) -> Vec
     records.registers.end = registers
         .into_iter()
         .filter_map(|(id, (written, source))| {
-            let value = serde_json::from_str::<serde_json::Value>(&source).ok()?["v"].as_u64()?;
+            let value = serde_json::from_str::<Value>(&source).ok()?["v"].as_u64()?;
             Some((id, checkers::register::Found { value, written }))
         })
         .collect();
-    violations.extend(checkers::register::check(&records.registers, u64::try_from(staleness.as_micros()).unwrap_or(u64::MAX)));
+    let staleness = u64::try_from(staleness.as_micros()).unwrap_or(u64::MAX);
+    violations.extend(checkers::register::check(&records.registers, staleness));
+    violations.extend(check_crowd(nodes, &records, staleness));
     violations.extend(checkers::sessions::check(&records.looks));
     violations.extend(survey::metadata(nodes, &records.metadata, REST_LIMIT));
+    violations
+}
+
+fn check_crowd(nodes: &survey::Nodes, records: &Records, get_staleness: Micros) -> Vec<Violation> {
+    let mut violations = Vec::new();
+    let mut documents = BTreeMap::new();
+    for index in records.crowd_indices() {
+        let (found, diverged) = survey::at_rest(nodes, &index, REST_LIMIT);
+        violations.extend(diverged);
+        for (id, (written, source)) in found {
+            let source: Value = serde_json::from_str(&source).unwrap_or_default();
+            let marks = serde_json::from_value(source["marks"].clone()).unwrap_or_default();
+            documents.insert((index.clone(), id), FinalDocument { version: written.version, marks });
+        }
+    }
+    violations.extend(checkers::crowd::check(&records.crowd, &documents, get_staleness));
     violations
 }

@@ -16,6 +16,8 @@ const LOOP_LIFE: usize = 700;
 const GIVEN_UP: Duration = Duration::from_millis(1_500);
 /// The longest pause of a process, in milliseconds.
 const STOPPED_MAX: usize = 6_000;
+/// A pause that fault detection tolerates.
+const HICCUP: Duration = Duration::from_secs(1);
 /// The interval at which a full disk is topped up.
 const FILL_PAUSE: Duration = Duration::from_millis(50);
 /// How long writes may still be refused once a disk has space again. Nodes check their disks periodically.
@@ -68,11 +70,13 @@ pub enum Fault {
     Late,
     /// Packets to and from a node are duplicated.
     Twice,
+    /// A node is paused several times, too briefly to be removed from the cluster.
+    Hiccup,
 }
 
 impl Fault {
     /// All faults.
-    pub const ALL: [Fault; 21] = [
+    pub const ALL: [Fault; 22] = [
         Fault::KillPrimary,
         Fault::KillReplica,
         Fault::KillManager,
@@ -94,7 +98,13 @@ impl Fault {
         Fault::Lossy,
         Fault::Late,
         Fault::Twice,
+        Fault::Hiccup,
     ];
+
+    /// Whether it is no reason for any request to fail.
+    pub fn is_harmless(&self) -> bool {
+        matches!(self, Fault::Hiccup)
+    }
 
     /// Whether it needs a network that can be cut.
     pub fn needs_network(&self) -> bool {
@@ -204,6 +214,16 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
             std::thread::sleep(limit);
             cluster.nodes[victim].resume();
             format!("node {victim} stopped for {limit:?}")
+        }
+        Fault::Hiccup => {
+            let began = Instant::now();
+            while began.elapsed() < limit {
+                cluster.nodes[any].pause();
+                std::thread::sleep(HICCUP);
+                cluster.nodes[any].resume();
+                std::thread::sleep(HICCUP);
+            }
+            format!("node {any} for {limit:?}")
         }
         Fault::IsolatePrimary | Fault::IsolateManager => {
             let victim = if fault == Fault::IsolatePrimary { primary() } else { manager() };

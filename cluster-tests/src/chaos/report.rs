@@ -33,6 +33,8 @@ pub struct Report {
     pub acknowledged: u64,
     /// The numbers of successful requests and of all requests.
     pub requests: (u64, u64),
+    /// How many answers to the crowd were judged.
+    pub crowd_answers: u64,
     /// The number of primary changes seen in responses.
     pub failovers: usize,
     /// The longest time without an acknowledged write in a round, by fault.
@@ -105,6 +107,7 @@ impl Report {
 
     pub(super) fn count(&mut self, shared: &Shared) {
         self.acknowledged = shared.acknowledged.load(Ordering::Relaxed);
+        self.crowd_answers = shared.crowd_answers.load(Ordering::Relaxed);
         self.requests = (shared.requests.0.load(Ordering::Relaxed), shared.requests.1.load(Ordering::Relaxed));
         // The first term of an index is not a change of primary.
         let generations: BTreeSet<usize> = self.terms.iter().map(|(generation, _)| *generation).collect();

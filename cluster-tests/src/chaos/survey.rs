@@ -10,7 +10,7 @@ use std::io;
 use std::time::Duration;
 
 /// The `max_result_window` of the indices. No shard has more documents.
-pub(super) const DOCUMENTS_MAX: usize = 1_000_000;
+pub(crate) const DOCUMENTS_MAX: usize = 1_000_000;
 /// Slower requests are logged.
 const SLOW: Duration = Duration::from_secs(3);
 /// The polling interval.

@@ -7,6 +7,7 @@
 //! - *How it is tested*: fixed bad histories that each cause one specific violation, next to similar good ones.
 
 pub mod convergence;
+pub mod crowd;
 pub mod forecasts;
 pub mod leases;
 pub mod liveness;
@@ -67,7 +68,7 @@ pub enum Kind {
     WrongFailoverCount,
     /// The standby has missed writes during a fault that a region covers with its own replicas.
     Unprotected,
-    /// A request has succeeded, and its client was told that it has failed or may have.
+    /// An answer contradicts what the request did, or reports a failure that no fault explains.
     WrongAnswer,
 }
 

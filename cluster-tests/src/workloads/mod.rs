@@ -7,11 +7,13 @@
 //! - *How it fails*: a failed request is part of the history.
 //! - *How it is tested*: by the checkers, on clusters with planted bugs.
 
+pub(crate) mod crowd;
 pub mod metadata;
 pub(crate) mod register;
 mod sessions;
 mod set;
 
+use crate::checkers;
 use crate::checkers::register::History;
 use crate::checkers::sessions::SessionRead;
 use crate::checkers::set::Element;
@@ -45,11 +47,22 @@ pub struct Load {
     pub sessions: usize,
     /// Threads that change metadata.
     pub metadata: usize,
-    /// The pause after each request of a thread.
+    /// The pause after each request of such a thread.
     pub pause: Duration,
+    /// The threads of the crowd.
+    pub crowd: usize,
+    /// The pause after each of their requests.
+    pub crowd_pause: Duration,
 }
 
-/// The recorded history. The first four fields belong to one generation of indices.
+impl Load {
+    /// Returns the number of all threads.
+    pub fn threads(&self) -> usize {
+        self.set + self.registers + self.sessions + self.metadata + self.crowd
+    }
+}
+
+/// The recorded history. All but `metadata` belongs to one generation of indices.
 #[derive(Debug, Default)]
 pub struct Records {
     /// Which indices are in use.
@@ -60,6 +73,8 @@ pub struct Records {
     pub registers: History,
     /// The reads of all sessions.
     pub looks: Vec<SessionRead>,
+    /// The requests of the crowd.
+    pub crowd: checkers::crowd::History,
     /// Names added to the metadata, over all generations.
     pub metadata: BTreeMap<String, Outcome>,
 }
@@ -81,6 +96,11 @@ impl Records {
     /// The index of the sessions.
     pub fn session_index(&self) -> String {
         format!("ses-{}", self.generation)
+    }
+
+    /// The indices of the crowd: the one that is always searched, and the one that goes idle.
+    pub fn crowd_indices(&self) -> [String; 2] {
+        [format!("busy-{}", self.generation), format!("idle-{}", self.generation)]
     }
 
     /// Switches to the next generation of indices.
@@ -106,6 +126,8 @@ pub struct Shared {
     pub acknowledged: AtomicU64,
     /// The numbers of successful requests and of all requests.
     pub requests: (AtomicU64, AtomicU64),
+    /// How many answers the crowd has got, not counting failures.
+    pub crowd_answers: AtomicU64,
     last_acknowledged: AtomicU64,
     gap: AtomicU64,
 }
@@ -155,6 +177,8 @@ struct Worker {
     random: Random,
     at: usize,
     clients: Vec<Client>,
+    /// After how long it gives a request up, if it is impatient.
+    impatience: Option<Duration>,
 }
 
 impl Workloads {
@@ -188,17 +212,23 @@ impl Workloads {
             stop: AtomicBool::new(false),
             acknowledged: AtomicU64::new(0),
             requests: Default::default(),
+            crowd_answers: AtomicU64::new(0),
             last_acknowledged: AtomicU64::new(0),
             gap: AtomicU64::new(0),
         });
-        let steps: [(usize, Step); 4] =
-            [(load.set, set::step), (load.registers, register::step), (load.sessions, sessions::step), (load.metadata, metadata::step)];
+        let steps: [(usize, Step, Duration); 5] = [
+            (load.set, set::step, load.pause),
+            (load.registers, register::step, load.pause),
+            (load.sessions, sessions::step, load.pause),
+            (load.metadata, metadata::step, load.pause),
+            (load.crowd, crowd::step, load.crowd_pause),
+        ];
         let mut threads = Vec::new();
-        for (kind, (count, step)) in steps.into_iter().enumerate() {
+        for (kind, (count, step, pause)) in steps.into_iter().enumerate() {
             for number in 0..count {
                 let random = Random::new(seed.wrapping_add((kind * 1_000 + number) as u64 + 1));
                 let clients = clients.iter().map(|client| change(client.clone(), threads.len())).collect();
-                let mut worker = Worker { shared: Arc::clone(&shared), number, random, at: number, clients };
+                let mut worker = Worker { shared: Arc::clone(&shared), number, random, at: number, clients, impatience: None };
                 threads.push(std::thread::spawn(move || {
                     let mut counter = 0;
                     // In a simulation, all threads must have started before the first sends a request.
@@ -209,7 +239,7 @@ impl Workloads {
                             let _open = shared.gate.read();
                             step(&mut worker, &mut counter);
                         }
-                        worker.pause(shared.load.pause);
+                        worker.pause(pause);
                     }
                 }));
             }
@@ -250,7 +280,11 @@ impl Worker {
             body: body.map(String::into_bytes),
             chunked: false,
         };
-        let answer = self.clients[self.at % self.clients.len()].send(&request).and_then(|response| {
+        let mut client = self.clients[self.at % self.clients.len()].clone();
+        if let Some(impatience) = self.impatience {
+            client = client.with_silence_limit(impatience);
+        }
+        let answer = client.send(&request).and_then(|response| {
             let value = if response.body.is_empty() { Value::Null } else { serde_json::from_slice(&response.body)? };
             Ok((response.status, value))
         });

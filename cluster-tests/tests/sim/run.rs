@@ -140,7 +140,16 @@ impl Run {
             size.set_up(nodes).and_then(|()| chaos::create_indices(client, REPLICAS)).map_err(|error| error.to_string())?;
             if survey::green(nodes, GREEN_LIMIT) { Ok(()) } else { Err("the first indices did not become green".to_owned()) }
         })?;
-        let load = Load { set: 2, bulk: 8, registers: 3, sessions: 1, metadata: 1, pause: Duration::from_millis(40) };
+        let load = Load {
+            set: 2,
+            bulk: 8,
+            registers: 3,
+            sessions: 1,
+            metadata: 1,
+            pause: Duration::from_millis(40),
+            crowd: 16,
+            crowd_pause: Duration::from_millis(200),
+        };
         let workloads = self.start_clients(load, seed);
         let outcome_of_rounds = self.rounds(outcome);
         let stopped = self.stop_clients(&workloads);
@@ -154,9 +163,7 @@ impl Run {
     /// Starts the workloads on all nodes.
     pub(crate) fn start_clients(&self, load: Load, seed: u64) -> Workloads {
         let urls: Vec<(String, String)> = self.nodes.iter().map(|node| (node.name().to_owned(), node.url())).collect();
-        let ways: Vec<Arc<dyn SimTransport>> = (0..load.set + load.registers + load.sessions + load.metadata)
-            .map(|number| self.threads.way(format!("client-{number}")))
-            .collect();
+        let ways: Vec<Arc<dyn SimTransport>> = (0..load.threads()).map(|number| self.threads.way(format!("client-{number}"))).collect();
         let clock = RunClock::through(self.threads.clock());
         Workloads::start_through(clock, urls, load, seed, |client, thread| client.through(ways[thread].clone()))
     }

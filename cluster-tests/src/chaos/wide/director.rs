@@ -21,7 +21,16 @@ const RECOVERIES: usize = 16;
 /// How long a zone stays away after the others have taken their writes, so that the workloads meet its nodes.
 const OUTAGE: Duration = Duration::from_secs(3);
 /// The workloads are light, because their history is checked only once, at the end.
-const LOAD: Load = Load { set: 2, bulk: 8, registers: 3, sessions: 1, metadata: 1, pause: Duration::from_millis(200) };
+const LOAD: Load = Load {
+    set: 2,
+    bulk: 8,
+    registers: 3,
+    sessions: 1,
+    metadata: 1,
+    pause: Duration::from_millis(200),
+    crowd: 0,
+    crowd_pause: Duration::ZERO,
+};
 /// The minimum number of their acknowledged writes for a meaningful run.
 const ACKNOWLEDGED_MIN: u64 = 50;
 
