@@ -268,15 +268,3 @@ impl<'a> FollowerWait<'a> {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_refusal_of_a_retry_does_not_say_that_nothing_was_written() {
-        let refusal = Error::NothingWritten { reason: "away".into() };
-        assert_eq!(refusal.to_string(), "away; nothing was written");
-        assert_eq!(after_retry(refusal).to_string(), "away");
-    }
-}

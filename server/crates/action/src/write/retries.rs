@@ -113,6 +113,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_refusal_of_a_retry_does_not_say_that_nothing_was_written() {
+        let refusal = Error::NothingWritten { reason: "away".into() };
+        assert_eq!(refusal.to_string(), "away; nothing was written");
+        assert_eq!(after_retry(refusal).to_string(), "away");
+    }
+
+    #[test]
     fn only_a_verdict_on_the_document_stays_a_refusal_after_a_retry() {
         let table = [
             (Error::illegal_argument("the script has failed"), 400),
