@@ -637,11 +637,11 @@ mod tests {
         let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
         let (context, cluster_uuid) = (Context::background(Action("t")), service.state().cluster_uuid.clone());
-        let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 10, ..service.local_node().clone() };
+        let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 12, ..service.local_node().clone() };
         let join = wire::JoinRequest { node: to_bytes(&old).unwrap(), ..service.join_request().unwrap() };
-        let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 10, ..Default::default() };
+        let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 12, ..Default::default() };
         for refusal in [service.answer_join(&context, join).await.unwrap_err(), service.answer_raft(&context, append).await.unwrap_err()] {
-            assert!(refusal.to_string().contains("to 0.11 first"), "{refusal}");
+            assert!(refusal.to_string().contains("to 0.13 first"), "{refusal}");
         }
         service.stop().await;
         tasks.stop(Duration::from_secs(5)).await;

@@ -30,7 +30,7 @@ async fn a_quiet_shard_merges_its_small_segments_only_if_it_is_searched() {
     add_segments(&shard, 4, "{}").await;
     for (is_searched, segments) in [(false, 4), (true, 1)] {
         if is_searched {
-            shard.begin_search(crate::Freshness::Acknowledged, Duration::MAX).await.unwrap();
+            shard.begin_search(Freshness::Acknowledged, Duration::MAX).await.unwrap();
         }
         shard.inner.retire().await.unwrap();
         let is_merging = || async { shard.inner.engine.lock().await.resume_merges().unwrap() };
