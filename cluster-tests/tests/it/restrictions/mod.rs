@@ -71,6 +71,7 @@ fn a_user_reads_what_the_roles_allow_and_learns_nothing_of_the_rest() {
     requests::answers_equal_those_of_an_index_with_only_the_visible_data(&cluster);
     permissions::forbidden_indices_look_like_missing_ones(&cluster);
     masking::masked_fields_show_only_their_masks(&cluster);
+    masking::what_cannot_be_masked_is_hidden(&cluster);
     contexts::a_context_belongs_to_its_user_and_obeys_the_roles_of_today(&cluster);
     contexts::rules_follow_writes_and_lookups(&cluster);
 }

@@ -93,9 +93,9 @@ impl FieldRules {
         self.shows(path) && self.mask(path).is_none()
     }
 
-    /// Returns the mask of a leaf of the narrowed mapping. Numbers are never masked.
+    /// Returns the mask of a leaf of the narrowed mapping.
     pub fn mask_of(&self, leaf: &LeafField) -> Option<&Arc<Mask>> {
-        self.mask(&leaf.path).filter(|_| !is_number(leaf))
+        self.mask(&leaf.path)
     }
 
     /// Whether a leaf of the narrowed mapping is masked, and therefore cannot be searched.
@@ -116,11 +116,8 @@ impl FieldRules {
         if self.mask(path).is_none() {
             return !self.covers_part_of(mapping, path);
         }
-        let parent = path.rsplit_once('.').and_then(|(parent, _)| mapping.field(parent));
+        // Only strings can be masked. Any other field would reveal the value, or the length of a text.
         match leaf.field_type {
-            // Numeric fields could reveal the length of a masked text, or a masked string parsed as a number.
-            FieldType::TokenCount => false,
-            _ if is_number(leaf) => parent.is_none_or(|(_, parent)| is_number(parent)),
             // Without terms, a keyword is searched through its unmasked column.
             FieldType::Keyword => leaf.options().index,
             field_type => field_type.is_text(),
@@ -149,7 +146,7 @@ impl FieldRules {
         keys.iter().any(|key| !self.is_plain(&format!("{path}.{key}")))
     }
 
-    /// Returns a source without its hidden fields, and with the strings of masked fields replaced.
+    /// Returns a source without its hidden fields, and with the strings of masked fields replaced and their other values removed.
     ///
     /// # Errors
     /// The source is not JSON.
@@ -175,6 +172,7 @@ impl FieldRules {
                 is_shown || !fields.is_empty()
             }
             NodeValue::Array(items) => {
+                let had_items = !items.is_empty();
                 let mut has_content = false;
                 // An emptied object keeps its place, because nested documents are found by their position.
                 items.retain_mut(|item| {
@@ -182,7 +180,8 @@ impl FieldRules {
                     has_content |= stays;
                     stays || item.is_object() || item.is_array()
                 });
-                is_shown || has_content
+                let is_emptied = had_items && items.is_empty();
+                has_content || (is_shown && !is_emptied)
             }
             NodeValue::Text(text) => {
                 if let Some(mask) = self.mask(path).filter(|_| is_shown) {
@@ -190,13 +189,11 @@ impl FieldRules {
                 }
                 is_shown
             }
-            _ => is_shown,
+            NodeValue::Null => is_shown,
+            // A number or a boolean has no mask.
+            _ => self.is_plain(path),
         }
     }
-}
-
-fn is_number(leaf: &LeafField) -> bool {
-    leaf.field_type.is_number() || leaf.field_type == FieldType::Boolean
 }
 
 #[cfg(test)]
@@ -220,7 +217,8 @@ mod tests {
             (rules(&["o"], &[]), r#"{"o":{"x":"u","y":2},"o.x":"v"}"#),
             (rules(&["*.q"], &[]), r#"{"l":[{},{"q":"w"}]}"#),
             (rules(&["/[ab]/", "?.y"], &[]), r#"{"a":1,"o":{"y":2}}"#),
-            (rules(&["o", "a"], &["o::/./::*", "a"]), r#"{"a":1,"o":{"x":"*","y":2},"o.x":"*"}"#),
+            (rules(&["o", "a"], &["o::/./::*", "a"]), r#"{"o":{"x":"*"},"o.x":"*"}"#),
+            (rules(&["l"], &["l::/./::*"]), r#"{"l":[{},{"q":"*"}]}"#),
             (rules(&["nothing"], &[]), "{}"),
         ] {
             assert_eq!(rules.filter_source(source.as_bytes()).unwrap(), expected);
