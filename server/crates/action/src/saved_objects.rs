@@ -16,11 +16,11 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::security::UserKind;
+use tandem_common::security::{User, UserKind};
 use tandem_common::{Backoff, Context, Error, Result, Subject, retry};
 use tandem_state::command::Command;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
-use tandem_state::{Layers, resolve};
+use tandem_state::{ClusterState, Layers, resolve};
 
 /// The kinds of object.
 const KINDS: [&str; 2] = ["request", "search"];
@@ -116,7 +116,7 @@ impl<'a> Collection<'a> {
         if !KINDS.contains(&kind) {
             return Err(Error::illegal_argument(format!("unknown kind of saved object [{kind}], expected one of [{}]", KINDS.join(", "))));
         }
-        let owner = owner(&context.subject)?;
+        let owner = owner(&services.cluster.state(), &context.subject)?;
         // A user name may be longer than an id.
         let id = format!("{kind}-{}", URL_SAFE_NO_PAD.encode(digest(&SHA256, owner.as_bytes())));
         Ok(Self { services, context: Context { subject: Subject::Node, ..context.clone() }, owner, id })
@@ -176,15 +176,26 @@ impl<'a> Collection<'a> {
 }
 
 /// Returns the owner key. The prefixes keep a user from impersonating a token or a certificate of the same name.
-fn owner(subject: &Subject) -> Result<String> {
+fn owner(state: &ClusterState, subject: &Subject) -> Result<String> {
     match subject {
         Subject::Everyone => Ok("everyone".to_owned()),
         Subject::User(user) => Ok(match &user.kind {
-            UserKind::Mapped | UserKind::Injected => format!("user:{}", user.name),
+            UserKind::Mapped | UserKind::Injected => match generation(state, user) {
+                0 => format!("user:{}", user.name),
+                number => format!("user-{number}:{}", user.name),
+            },
             UserKind::Admin => format!("certificate:{}", user.name),
             UserKind::Token(id) => format!("token:{id}"),
         }),
         Subject::Node | Subject::RemoteCluster { .. } => Err(Error::illegal_argument("only a client can have saved objects")),
+    }
+}
+
+/// Tells an internal user from the deleted ones that had its name.
+fn generation(state: &ClusterState, user: &User) -> u64 {
+    match (&user.account, &state.security) {
+        (Some(_), Some(document)) => document.generation_of(&user.name),
+        _ => 0,
     }
 }
 

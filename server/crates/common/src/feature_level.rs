@@ -135,3 +135,12 @@ pub const OWN_LEASE_WATCH: u32 = 13;
 pub const RESTORED_DOCUMENTS: u32 = 13;
 
 // What waits for the last node of a rolling upgrade.
+
+/// The security document remembers deleted users, and people's accounts can be disabled.
+pub const FORMER_USERS: u32 = 14;
+/// An OpenID domain requires the issuer of its discovery document.
+pub const DISCOVERED_ISSUERS: u32 = 14;
+/// A copy of an index is under the document and field rules of its source.
+pub const INHERITED_RULES: u32 = 14;
+/// Snapshots that are encrypted with the key of the archive.
+pub const ENCRYPTED_SNAPSHOTS: u32 = 14;

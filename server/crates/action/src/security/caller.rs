@@ -69,6 +69,12 @@ impl Caller {
         self.user.kind == UserKind::Admin || !self.api_roles(settings).is_empty()
     }
 
+    /// Whether the user may give roles to users, in one way or the other.
+    pub(super) fn may_grant_roles(&self, settings: &Settings) -> bool {
+        let may_change = |endpoint: &str| ["PUT", "PATCH"].iter().any(|method| !self.is_disabled(settings, endpoint, method));
+        self.has_api_access(settings) && (may_change("ROLESMAPPING") || may_change("INTERNALUSERS"))
+    }
+
     /// Whether the user has the admin level for `permission`, the part after `restapi:admin/`.
     pub fn is_admin(&self, services: &Services, context: &Context, permission: &str) -> bool {
         match self.user.kind {

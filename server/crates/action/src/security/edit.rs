@@ -1,17 +1,19 @@
 //! The only way to change the security document: edit a copy, submit the difference, and retry after a concurrent change.
 
 use super::caller::{ADMIN_PERMISSIONS, CONFIG_UPDATE, Caller, expand};
-use super::{Refusal, not_initialized};
+use super::{Refusal, lockout, not_initialized, users};
 use crate::Services;
 use crate::ask::ask;
 use crate::requests::AwaitApplied;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, blocking};
+use tandem_common::{Context, Error, Subject, blocking, feature_level};
 use tandem_security::authentication::internal_user;
 use tandem_security::authorization::builtin_roles;
 use tandem_security::{access, audit};
+use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::security::SecurityCommand;
 use tandem_state::security::{Change, SecurityDocument};
@@ -56,16 +58,25 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         let state = services.cluster.read_index(context).await?;
         let before = state.security.clone().ok_or_else(not_initialized)?;
         let (editor, old) = (Arc::clone(&editor), Arc::clone(&before));
+        let remembers_users = state.feature_level >= feature_level::FORMER_USERS;
         let work = move || {
             let mut new = SecurityDocument::clone(&old);
-            Ok(editor(&mut new).map(|edited| (edited, old.changes_to(&new), new)))
+            let outcome = editor(&mut new);
+            if !remembers_users {
+                new.former_users.clone_from(&old.former_users);
+            }
+            Ok(outcome.map(|edited| (edited, old.changes_to(&new), Arc::new(new))))
         };
         let (mut edited, changes, after) = blocking::run(work).await??;
-        if mode == Mode::Guarded && changes.iter().any(|change| concerns_admin_level(services, [&*before, &after], change)) {
+        if mode == Mode::Guarded && changes.iter().any(|change| concerns_admin_level(services, [&*before, &*after], change)) {
             require_full_admin(services, context)?;
         }
+        users::check_disabling(&state, &before, &changes)?;
+        refuse_lockout(services, context, &state, after).await?;
+
+        let reported = without_implied(&changes);
         edited.changes =
-            changes.iter().map(|change| (change.operation(&before), change.target().0, change.target().1.to_owned())).collect();
+            reported.iter().map(|change| (change.operation(&before), change.target().0, change.target().1.to_owned())).collect();
         if mode == Mode::DryRun {
             return Ok(edited);
         } else if changes.is_empty() {
@@ -80,11 +91,11 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
             Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, SUBMIT_WAIT) };
         let cluster = services.cluster.clone();
         services.tasks.spawn("security-change", async move {
-            let command = SecurityCommand::Change { version: before.version, changes: changes.clone() };
+            let command = SecurityCommand::Change { version: before.version, changes };
             let outcome = cluster.submit(&own, Command::Security(Box::new(command))).await;
             // A change that a standby has not confirmed is in effect all the same.
             if outcome.as_ref().err().is_none_or(|error| error.is_timeout()) {
-                audit::security_changed(&state, &own, &before, &changes);
+                audit::security_changed(&state, &own, &before, &reported);
             }
             let _ = sender.send(outcome);
         });
@@ -101,6 +112,35 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         }
     }
     Err(Refusal::Status(409, "The security configuration was changed concurrently; try again.".into()))
+}
+
+/// An admin certificate works whatever the document says, and so does the reset of `admin`, which has no caller.
+async fn refuse_lockout(
+    services: &Services,
+    context: &Context,
+    state: &Arc<ClusterState>,
+    after: Arc<SecurityDocument>,
+) -> Result<(), Refusal> {
+    let Subject::User(caller) = &context.subject else { return Ok(()) };
+    if services.authenticator.has_admin_dns() {
+        return Ok(());
+    }
+    let caller = Arc::clone(caller);
+    let state = Arc::clone(state);
+    let settings = Arc::clone(&services.settings);
+    blocking::run(move || Ok(lockout::check(&state, &after, &settings, &caller))).await?
+}
+
+/// Leaves out the notes about former users that only accompany the creation or deletion of a user.
+fn without_implied(changes: &[Change]) -> Vec<Change> {
+    let mut changed_users = BTreeSet::new();
+    for change in changes {
+        if let Change::User(name, _) = change {
+            changed_users.insert(name);
+        }
+    }
+    let is_implied = |change: &Change| matches!(change, Change::FormerUser(name, note) if note.is_none() || changed_users.contains(name));
+    changes.iter().filter(|change| !is_implied(change)).cloned().collect()
 }
 
 fn require_full_admin(services: &Services, context: &Context) -> Result<(), Refusal> {
@@ -126,6 +166,7 @@ fn concerns_admin_level(services: &Services, documents: [&SecurityDocument; 2], 
                 .users
                 .get(name)
                 .is_some_and(|user| access::roles_of(&services.access, &internal_user(name, user)).iter().any(role_grants)),
+            Change::FormerUser(name, _) => document.former_users.get(name).is_some_and(|former| former.roles().any(role_grants)),
             Change::ApiToken(..) | Change::NodesDn(..) | Change::Tenant(..) | Change::Config(_) | Change::Audit(_) => false,
         }
     })

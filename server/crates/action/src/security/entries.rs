@@ -1,8 +1,8 @@
 //! The named entries of the security document in OpenSearch's JSON, which the API and the YAML files share.
 
-use super::shape::Shape::{Flag, Map, Objects, Text, Texts};
+use super::shape::Shape::{Flag, Map, Object, Objects, Text, Texts};
 use super::shape::{self, Fields, items, texts};
-use super::{Refusal, service_accounts};
+use super::{LiveTokens, Refusal, service_accounts, users};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tandem_common::Settings;
@@ -17,6 +17,11 @@ const NAME_BYTES_MAX: usize = 256;
 /// The maximum number of entries of one kind.
 const ENTRIES_MAX: usize = 100_000;
 
+/// The object of an entry with the fields that OpenSearch lacks.
+pub(super) const OWN_FIELDS: &str = "tandem";
+/// The names in a role mapping that were listed for deleted users. A new internal user of such a name does not get the role.
+pub(super) const FORMER_USERS: &str = "former_users";
+
 const COMMON: Fields = &[("description", Text), ("reserved", Flag), ("hidden", Flag), ("static", Flag)];
 const USER: Fields =
     &[("hash", Text), ("password", Text), ("backend_roles", Texts), ("opendistro_security_roles", Texts), ("attributes", Map)];
@@ -28,7 +33,13 @@ const ROLE: Fields = &[
     ),
     ("tenant_permissions", Objects(&[("tenant_patterns", Texts), ("allowed_actions", Texts)])),
 ];
-const MAPPING: Fields = &[("backend_roles", Texts), ("and_backend_roles", Texts), ("hosts", Texts), ("users", Texts)];
+const MAPPING: Fields = &[
+    ("backend_roles", Texts),
+    ("and_backend_roles", Texts),
+    ("hosts", Texts),
+    ("users", Texts),
+    (OWN_FIELDS, Object(&[(FORMER_USERS, Texts)])),
+];
 const GROUP: Fields = &[("allowed_actions", Texts), ("type", Text)];
 const NODES_DN: Fields = &[("nodes_dn", Texts)];
 
@@ -129,12 +140,16 @@ impl Kind {
             }
             Kind::RoleMappings => {
                 let mapping = document.role_mappings.get(name)?;
-                let entry = json!({
+                let mut entry = json!({
                     "hosts": mapping.hosts,
                     "users": mapping.users,
                     "backend_roles": mapping.backend_roles,
                     "and_backend_roles": mapping.and_backend_roles,
                 });
+                let former_users = document.former_users_in(name);
+                if !former_users.is_empty() {
+                    entry[OWN_FIELDS][FORMER_USERS] = former_users.into();
+                }
                 (entry, mapping.flags.clone(), mapping.description.clone())
             }
             Kind::ActionGroups => {
@@ -186,6 +201,9 @@ impl Kind {
                     description,
                     flags,
                 };
+                if !document.users.contains_key(name) {
+                    document.note_new_user(name);
+                }
                 insert(&mut document.users, name, user)
             }
             Kind::Roles => {
@@ -203,6 +221,9 @@ impl Kind {
                 let [backend_roles, and_backend_roles, hosts, users] = ["backend_roles", "and_backend_roles", "hosts", "users"].map(list);
                 let mapping = RoleMapping { users, backend_roles, and_backend_roles, hosts, description, flags };
                 validate_role_mapping(&mapping).map_err(|error| Refusal::bad(error.to_string()))?;
+                let mut still_former = texts(&body[OWN_FIELDS][FORMER_USERS]);
+                still_former.retain(|user| mapping.users.contains(user));
+                document.note_saved_mapping(name, &still_former);
                 insert(&mut document.role_mappings, name, mapping)
             }
             Kind::ActionGroups => {
@@ -225,15 +246,38 @@ impl Kind {
         }
     }
 
-    pub(super) fn remove(self, document: &mut SecurityDocument, name: &str) {
+    pub(super) fn remove(self, document: &mut SecurityDocument, name: &str, tokens: LiveTokens) -> Result<(), Refusal> {
         match self {
-            Kind::Users => drop(document.users.remove(name)),
+            Kind::Users => users::delete(document, name, tokens)?,
             Kind::Roles => drop(document.roles.remove(name)),
-            Kind::RoleMappings => drop(document.role_mappings.remove(name)),
+            Kind::RoleMappings => {
+                document.role_mappings.remove(name);
+                document.note_saved_mapping(name, &[]);
+            }
             Kind::ActionGroups => drop(document.action_groups.remove(name)),
             Kind::Tenants => drop(document.tenants.remove(name)),
             Kind::NodesDn => drop(document.nodes_dn.remove(name)),
         }
+        Ok(())
+    }
+
+    /// Refuses the removal of a role whose users would get the built-in one of its name, because a deletion must not grant anything.
+    pub(super) fn check_removed(self, document: &SecurityDocument, name: &str) -> Result<(), Refusal> {
+        let is_held =
+            || document.role_mappings.contains_key(name) || document.users.values().any(|user| user.roles.iter().any(|role| role == name));
+        if self.is_default(document, name) && is_held() {
+            return Err(Refusal::bad(format!(
+                "The users of '{name}' would get the built-in role of that name. Take it from them, and delete its mapping first."
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns the names of the entries that are stored, and not built in.
+    pub(super) fn stored_names(self, document: &SecurityDocument) -> Vec<String> {
+        let mut names = self.names(document);
+        names.retain(|name| !self.is_builtin(name) && !self.is_default(document, name));
+        names
     }
 }
 

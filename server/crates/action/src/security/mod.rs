@@ -1,7 +1,7 @@
 //! The security API: reads and changes the security document, and creates it with the cluster.
 //!
-//! Every change goes through [`edit::edit`], which keeps callers below the admin level from gaining it. No function here returns a hash or
-//! a key, except [`transfer::export`].
+//! Every change goes through [`edit::edit`], which keeps callers below the admin level from gaining it, and administrators from
+//! locking themselves out. No function here returns a hash or a key, except [`transfer::export`].
 
 pub mod account;
 mod bootstrap;
@@ -9,6 +9,7 @@ pub mod caller;
 pub mod configs;
 mod edit;
 mod entries;
+mod lockout;
 pub mod reset;
 pub mod resources;
 pub mod service_accounts;
@@ -16,11 +17,13 @@ mod shape;
 pub mod tenancy;
 pub mod tokens;
 pub mod transfer;
+mod users;
 
 pub use bootstrap::given_password;
 pub use bootstrap::open;
 pub use edit::needs_admin_level;
 pub use entries::Kind;
+pub use users::LiveTokens;
 
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};

@@ -53,6 +53,7 @@ fn restore_admin(document: &mut SecurityDocument, hash: &str) {
     let admin = document.users.entry(ADMIN.to_owned()).or_default();
     hash.clone_into(&mut admin.hash);
     admin.flags.reserved = true;
+    admin.enable();
     for role in ["all_access", ADMIN_LEVEL_ROLE] {
         if !admin.roles.iter().any(|held| held == role) {
             admin.roles.push(role.to_owned());

@@ -2,9 +2,11 @@
 
 use super::caller::Caller;
 use super::edit::{Edited, Mode, edit};
-use super::shape::{invalid, texts};
-use super::{Kind, Refusal, Reply, document, service_accounts};
+use super::entries::{FORMER_USERS, OWN_FIELDS};
+use super::shape::{invalid, items, texts};
+use super::{Kind, LiveTokens, Refusal, Reply, document, service_accounts};
 use crate::Services;
+use json_patch::PatchOperation;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::RESTAPI_NODES_DN_ENABLED;
@@ -49,11 +51,11 @@ pub async fn put(services: &Services, context: &Context, kind: Kind, name: &str,
 /// Deletes an entry.
 ///
 /// # Errors
-/// It does not exist, or the caller may not change it.
+/// It does not exist, the caller may not change it, or it is a user whose `tokens` are in the way.
 #[tandem_common::boxed]
-pub async fn delete(services: &Services, context: &Context, kind: Kind, name: &str) -> Result<Reply, Refusal> {
+pub async fn delete(services: &Services, context: &Context, kind: Kind, name: &str, tokens: LiveTokens) -> Result<Reply, Refusal> {
     let (view, own) = (View::of(services, context, kind)?, name.to_owned());
-    let editor = move |document: &mut SecurityDocument| view.delete(document, &own).map(|()| Edited::default());
+    let editor = move |document: &mut SecurityDocument| view.delete(document, &own, tokens).map(|()| Edited::default());
     edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
     Ok(Reply::ok(format!("'{name}' deleted.")))
 }
@@ -63,10 +65,18 @@ pub async fn delete(services: &Services, context: &Context, kind: Kind, name: &s
 /// # Errors
 /// The patch does not apply, or a changed entry is refused as by [`put`] and [`delete`].
 #[tandem_common::boxed]
-pub async fn patch(services: &Services, context: &Context, kind: Kind, name: Option<String>, body: Value) -> Result<Reply, Refusal> {
+pub async fn patch(
+    services: &Services,
+    context: &Context,
+    kind: Kind,
+    name: Option<String>,
+    body: Value,
+    tokens: LiveTokens,
+) -> Result<Reply, Refusal> {
     let (view, operations) = (View::of(services, context, kind)?, Patch::parse(body)?);
     let message = name.as_ref().map_or_else(|| "Resource updated.".to_owned(), |name| format!("'{name}' updated."));
-    let editor = move |document: &mut SecurityDocument| view.patch(document, name.as_deref(), &operations).map(|()| Edited::default());
+    let editor =
+        move |document: &mut SecurityDocument| view.patch(document, name.as_deref(), &operations, tokens).map(|()| Edited::default());
     let edited = edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
     Ok(patched(&edited, message))
 }
@@ -161,35 +171,32 @@ impl View {
         }
     }
 
-    fn delete(&self, document: &mut SecurityDocument, name: &str) -> Result<(), Refusal> {
+    fn delete(&self, document: &mut SecurityDocument, name: &str, tokens: LiveTokens) -> Result<(), Refusal> {
         self.changeable(document, self.kind, name)?.ok_or_else(|| self.kind.not_found(name))?;
         if self.kind.is_default(document, name) {
             return Err(Refusal::Status(403, format!("Resource '{name}' is built in.")));
         }
-        self.kind.remove(document, name);
-        // Deleting a role must not grant anything.
-        let is_held =
-            || document.role_mappings.contains_key(name) || document.users.values().any(|user| user.roles.iter().any(|role| role == name));
-        if self.kind.is_default(document, name) && is_held() {
-            return Err(Refusal::bad(format!(
-                "The users of '{name}' would get the built-in role of that name. Take it from them, and delete its mapping first."
-            )));
-        }
-        Ok(())
+        self.kind.remove(document, name, tokens)?;
+        self.kind.check_removed(document, name)
     }
 
-    fn patch(&self, document: &mut SecurityDocument, name: Option<&str>, patch: &Patch) -> Result<(), Refusal> {
+    fn patch(&self, document: &mut SecurityDocument, name: Option<&str>, patch: &Patch, tokens: LiveTokens) -> Result<(), Refusal> {
         if let Some(name) = name {
             let before = self.changeable(document, self.kind, name)?.ok_or_else(|| self.kind.not_found(name))?;
-            return self.put(document, name, patch.apply(before)?).map(|_| ());
+            let mut after = patch.apply(before)?;
+            patch.renew_listed_users(None, &mut after);
+            return self.put(document, name, after).map(|_| ());
         }
         let before = self.all(document);
-        let after = patch.apply(Value::Object(before.clone()))?;
+        let mut after = patch.apply(Value::Object(before.clone()))?;
         for name in before.keys().filter(|name| after.get(name.as_str()).is_none()) {
-            self.delete(document, name)?;
+            self.delete(document, name, tokens)?;
         }
-        for (name, entry) in after.as_object().into_iter().flatten().filter(|(name, entry)| before.get(name.as_str()) != Some(*entry)) {
-            self.put(document, name, entry.clone())?;
+        for (name, entry) in after.as_object_mut().into_iter().flatten() {
+            patch.renew_listed_users(Some(name), entry);
+            if before.get(name.as_str()) != Some(&*entry) {
+                self.put(document, name, entry.clone())?;
+            }
         }
         Ok(())
     }
@@ -220,6 +227,33 @@ impl Patch {
         }
         // The library's message could quote a value, which may be a password.
         serde_json::from_value(body).map(Self).map_err(|_| Refusal::bad("Wrong request body"))
+    }
+
+    /// Takes the users whom the patch lists anew in a role mapping out of its former users, unless it sets those itself. `name` is that of
+    /// the entry, in a patch of the whole collection.
+    fn renew_listed_users(&self, name: Option<&str>, entry: &mut Value) {
+        let Some(former) = entry.get_mut(OWN_FIELDS).and_then(|own| own.get_mut(FORMER_USERS)).and_then(Value::as_array_mut) else {
+            return;
+        };
+
+        let mut listed: Vec<&Value> = Vec::new();
+        for operation in &self.0.0 {
+            let (path, value) = match operation {
+                PatchOperation::Add(add) => (&add.path, &add.value),
+                PatchOperation::Replace(replace) => (&replace.path, &replace.value),
+                _ => continue,
+            };
+            let mut parts = path.tokens().map(|token| token.decoded().into_owned());
+            if name.is_some() && parts.next().as_deref() != name {
+                continue;
+            }
+            match parts.next().as_deref() {
+                Some("users") => listed.extend(items(value).chain([value])),
+                Some(OWN_FIELDS) => return,
+                _ => {}
+            }
+        }
+        former.retain(|user| !listed.contains(&user));
     }
 
     pub(super) fn apply(&self, mut value: Value) -> Result<Value, Refusal> {

@@ -1,9 +1,11 @@
 //! Import and export of the security document, in the format of OpenSearch's YAML files, keyed by configuration type.
 
+use super::bootstrap::ADMIN;
 use super::caller::{CONFIG_UPDATE, Caller};
-use super::configs::Config;
+use super::configs::{self, Config};
 use super::edit::{Edited, Mode, edit};
-use super::{Kind, Refusal, document};
+use super::entries::OWN_FIELDS;
+use super::{Kind, LiveTokens, Refusal, document};
 use crate::Services;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -19,7 +21,7 @@ const DEMO_USERS: [&str; 7] = ["admin", "anomalyadmin", "kibanaro", "kibanaserve
 /// What an import does.
 #[derive(Debug)]
 pub struct Imported {
-    /// The operation (`CREATE` or `UPDATE`), type and name of each entry that changes.
+    /// The operation (`CREATE`, `UPDATE` or `DELETE`), type and name of each entry that changes.
     pub changes: Vec<(&'static str, &'static str, String)>,
     /// Notes on what was skipped or behaves differently than in OpenSearch.
     pub notes: Vec<String>,
@@ -34,16 +36,32 @@ pub enum Run {
     Dry,
 }
 
-/// Atomically replaces the entries that `contents` names. Other entries are unchanged.
+/// What an import does with the entries that a file lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unlisted {
+    /// They stay.
+    Keep,
+    /// They are deleted, as by `securityadmin.sh`, except `admin`.
+    Delete(LiveTokens),
+}
+
+/// Atomically replaces the entries that `contents` names. The types that it lacks are unchanged.
 ///
 /// # Errors
-/// An entry is invalid, or the caller lacks the admin level.
+/// An entry is invalid or cannot be deleted, or the caller lacks the admin level.
 #[tandem_common::boxed]
-pub async fn import(services: &Services, context: &Context, contents: Contents, run: Run) -> Result<Imported, Refusal> {
+pub async fn import(services: &Services, context: &Context, contents: Contents, unlisted: Unlisted, run: Run) -> Result<Imported, Refusal> {
     require_admin(services, context)?;
     let settings = Arc::clone(&services.settings);
-    let editor =
-        move |document: &mut SecurityDocument| merge(document, &settings, &contents).map(|notes| Edited { notes, ..Edited::default() });
+    let editor = move |document: &mut SecurityDocument| {
+        let former_config = document.config.clone();
+        let notes = match unlisted {
+            Unlisted::Keep => merge(document, &settings, &contents)?,
+            Unlisted::Delete(tokens) => replace(document, &settings, &contents, tokens)?,
+        };
+        configs::refuse_new_loose_domains(&former_config, &document.config)?;
+        Ok(Edited { notes, ..Edited::default() })
+    };
     let edited = edit(services, context, if run == Run::Dry { Mode::DryRun } else { Mode::Trusted }, Arc::new(editor)).await?;
     Ok(Imported { changes: edited.changes, notes: edited.notes })
 }
@@ -67,10 +85,14 @@ fn contents_of(document: &SecurityDocument) -> Contents {
     let mut contents = Contents::new();
     for kind in Kind::ALL {
         let mut entries = Map::new();
-        for name in kind.names(document).into_iter().filter(|name| !kind.is_builtin(name) && !kind.is_default(document, name)) {
+        for name in kind.stored_names(document) {
             let Some(mut entry) = kind.get(document, &name) else { continue };
             if let Some(user) = document.users.get(&name).filter(|_| kind == Kind::Users) {
                 entry["hash"] = json!(user.hash);
+            }
+            // OpenSearch reads these files too.
+            if let Some(fields) = entry.as_object_mut() {
+                fields.shift_remove(OWN_FIELDS);
             }
             entries.insert(name, entry);
         }
@@ -79,6 +101,27 @@ fn contents_of(document: &SecurityDocument) -> Contents {
     contents.insert("config".into(), json!({"config": Config::SignIn.get(document)}));
     contents.insert("audit".into(), json!({"config": Config::Audit.get(document)}));
     contents
+}
+
+/// As [`merge`], after deleting the entries that their file lacks.
+fn replace(document: &mut SecurityDocument, settings: &Settings, contents: &Contents, tokens: LiveTokens) -> Result<Vec<String>, Refusal> {
+    let mut removed = Vec::new();
+    for kind in Kind::ALL {
+        let Some(entries) = contents.get(kind.name()) else { continue };
+        for name in kind.stored_names(document) {
+            let is_admin = kind == Kind::Users && name == ADMIN;
+            if entries.get(&name).is_none() && !is_admin {
+                kind.remove(document, &name, tokens)?;
+                removed.push((kind, name));
+            }
+        }
+    }
+
+    let notes = merge(document, settings, contents)?;
+    for (kind, name) in removed {
+        kind.check_removed(document, &name)?;
+    }
+    Ok(notes)
 }
 
 /// Merges `contents` into `document` and returns the notes. Blocks while it hashes passwords.
@@ -107,7 +150,7 @@ fn merge_entry(document: &mut SecurityDocument, settings: &Settings, kind: &str,
             Ok(unusable.into_iter().map(|part| format!("not used: {part}")).chain(remarks).collect())
         }
         (None, "allowlist" | "whitelist", _) if entry["enabled"] == true => {
-            note("left out, because an allowlist is not supported; use roles")
+            Err(Refusal::bad("an allowlist is not supported, so every endpoint would be open. Restrict users by roles, and disable it"))
         }
         (None, "allowlist" | "whitelist", _) => Ok(Vec::new()),
         (None, _, _) => Err(Refusal::bad("unknown type or key")),

@@ -85,8 +85,8 @@ fn regained(restored: &[Change], latest: &Definitions) -> Vec<String> {
 
 fn user_effects(restored: &Change, later: &Change) -> Vec<&'static str> {
     const PASSWORD: &str = "these users get back an earlier password";
-    let Some(then) = parsed::<InternalUser>(restored).filter(|user| !user.is_disabled_service()) else { return Vec::new() };
-    let Some(now) = parsed::<InternalUser>(later).filter(|user| !user.is_disabled_service()) else {
+    let Some(then) = parsed::<InternalUser>(restored).filter(|user| !user.is_disabled()) else { return Vec::new() };
+    let Some(now) = parsed::<InternalUser>(later).filter(|user| !user.is_disabled()) else {
         // The administrator exists, but is not among the definitions.
         return vec![if restored.name == OWN_ADMINISTRATOR { PASSWORD } else { "these deleted or disabled users can sign in again" }];
     };

@@ -21,7 +21,7 @@ enum Verb {
     Import(transfer::Import),
     /// Writes them as YAML files, with hashes and keys
     Export(transfer::Export),
-    /// Imports or exports with the options of securityadmin.sh: -cd, -f, -t, -backup, -h, -p, -cacert, -cert, -key
+    /// Replaces or exports them with the options of securityadmin.sh: -cd, -f, -t, -backup, -h, -p, -cacert, -cert, -key; also --api-tokens
     #[command(disable_help_flag = true, arg = clap::Arg::new("help").long("help").action(clap::ArgAction::Help).help("Print help"))]
     Admin {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, required = true, value_name = "OPTION")]

@@ -33,6 +33,7 @@ pub(super) fn translate(options: &[String]) -> Result<Translated> {
             "-cacert" => words.extend(["--cacert", value()?]),
             "-cert" => words.extend(["--cert", value()?]),
             "-key" => words.extend(["--key", value()?]),
+            "--api-tokens" => words.extend(["--api-tokens", value()?]),
             "-backup" => {
                 verb = "export";
                 words.extend(["--dir", value()?]);
@@ -41,7 +42,11 @@ pub(super) fn translate(options: &[String]) -> Result<Translated> {
         }
     }
     let url = format!("https://{host}:{port}");
-    let arguments = [verb, "--url", url.as_str()].into_iter().chain(words).chain((verb == "import").then_some("--yes"));
+    if verb == "import" {
+        // A deployment job revokes access by removing an entry from its file.
+        words.extend(["--replace", "--yes"]);
+    }
+    let arguments = [verb, "--url", url.as_str()].into_iter().chain(words);
     Translated::try_parse_from(arguments).map_err(|error| Error::illegal_argument(error.to_string()))
 }
 

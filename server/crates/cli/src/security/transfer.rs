@@ -40,6 +40,12 @@ struct Place {
 pub(super) struct Import {
     #[command(flatten)]
     place: Place,
+    /// Also delete the entries that their file lacks, except the user admin
+    #[arg(long)]
+    replace: bool,
+    /// What happens to the valid API tokens of a user who is deleted; default: the import is refused
+    #[arg(long, value_name = "ACTION", value_parser = ["revoke", "keep"], requires = "replace")]
+    api_tokens: Option<String>,
     /// Only show the changes
     #[arg(long)]
     dry_run: bool,
@@ -75,13 +81,13 @@ impl Import {
         }
         let contents = Value::Object(contents);
         let target = leader::target_unless_named(&self.target).await?;
-        let plan = succeeded(target.json("POST", &format!("{IMPORT}?dry_run=true"), Some(&contents)).await?);
+        let plan = succeeded(target.json("POST", &self.path(true), Some(&contents)).await?);
         // A deployment job may import the same files into both clusters, which leaves a standby nothing to change.
         let is_harmless = plan.as_ref().is_ok_and(|plan| self.dry_run || items(&plan["changes"]).is_empty());
         if !is_harmless && self.target.is_explicit() {
             Box::pin(leader::target(&target, RunsAt::Leader)).await?;
         }
-        let plan = plan?;
+        let plan = plan.map_err(with_option)?;
         items(&plan["notes"]).iter().for_each(|note| complain(text(note)));
         let mut changes = Page::default();
         for change in items(&plan["changes"]) {
@@ -99,11 +105,30 @@ impl Import {
             if !self.yes && !is_confirmed()? {
                 return Err(Error::illegal_argument("nothing was changed"));
             }
-            let done = succeeded(target.json("POST", IMPORT, Some(&contents)).await?)?;
+            let done = succeeded(target.json("POST", &self.path(false), Some(&contents)).await?)?;
             output.print_line(&done, &format!("changes applied: {}", items(&done["changes"]).len()));
         }
         Ok(ExitCode::SUCCESS)
     }
+
+    fn path(&self, is_dry_run: bool) -> String {
+        let mut path = format!("{IMPORT}?dry_run={is_dry_run}");
+        if self.replace {
+            path.push_str("&replace=true");
+        }
+        if let Some(action) = &self.api_tokens {
+            path.extend(["&api_tokens=", action]);
+        }
+        path
+    }
+}
+
+/// Words the server's advice about API tokens for the command line.
+fn with_option(error: Error) -> Error {
+    if error.status() != 409 {
+        return error;
+    }
+    Error::named(error.type_name(), 409, error.reason().replace("api_tokens=", "--api-tokens "))
 }
 
 impl Export {

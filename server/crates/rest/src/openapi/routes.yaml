@@ -13,7 +13,7 @@ parameters:
     payloads phase_took positions preserve_existing pri primary_only query realtime request request_cache require_alias
     rest_total_hits_as_int retry_failed rewrite seq_no_primary_term show_policy termStatistics term_statistics track_scores ts typed_keys
     v verbose verbose_pipeline verify wait_for_completion wait_for_no_initializing_shards wait_for_no_relocating_shards wait_for_removal
-    wait_for_restore wait_if_ongoing write_index_only include_remembered include_settled include_standbys
+    wait_for_restore wait_if_ongoing write_index_only include_remembered include_settled include_standbys replace
   integer: >
     batched_reduce_size from if_primary_term if_seq_no max_concurrent_searches max_concurrent_shard_requests max_docs max_num_segments
     order pre_filter_shard_size retry_on_conflict scroll_size size snapshots suggest_size terminate_after threads version
@@ -35,6 +35,7 @@ parameters:
   = open closed hidden none all: expand_wildcards
   = true false wait_for: refresh
   = abort proceed: conflicts
+  = revoke keep: api_tokens
   = replicated: consistency
   = nodes parents none: group_by
   = green yellow red: health wait_for_status

@@ -7,8 +7,8 @@ use http::Method;
 use serde_json::{Value, json};
 use tandem_action::Services;
 use tandem_action::security::configs::{self, Config};
-use tandem_action::security::transfer::{self, Run};
-use tandem_action::security::{Kind, Refusal, flush_cache, resources, service_accounts, tenancy, tokens};
+use tandem_action::security::transfer::{self, Run, Unlisted};
+use tandem_action::security::{Kind, LiveTokens, Refusal, flush_cache, resources, service_accounts, tenancy, tokens};
 use tandem_common::{Action, Result};
 
 const GET: &[Method] = &[Method::GET];
@@ -20,7 +20,9 @@ const PATCH: &[Method] = &[Method::PATCH];
 /// A change always waits for the nodes, so `wait_for_completion` has no effect.
 const PARAMS: &[&[&str]] = &[&["wait_for_completion"]];
 const USERS_PARAMS: &[&[&str]] = &[&["wait_for_completion", "filterBy"]];
-const IMPORT_PARAMS: &[&[&str]] = &[&["dry_run", "timeout"]];
+/// For the requests that can delete a user.
+const REMOVAL_PARAMS: &[&[&str]] = &[&["wait_for_completion", "filterBy", "api_tokens"]];
+const IMPORT_PARAMS: &[&[&str]] = &[&["dry_run", "replace", "api_tokens", "timeout"]];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Endpoint {
@@ -68,13 +70,14 @@ macro_rules! collection {
 pub(super) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
     let mut add = |endpoint: Endpoint, paths: [&'static str; 2], all_methods: &[&'static [Method]]| {
-        let params = match endpoint {
-            Endpoint::Import => IMPORT_PARAMS,
-            Endpoint::Entries(Kind::Users) => USERS_PARAMS,
-            _ => PARAMS,
-        };
         for path in paths {
             for &methods in all_methods {
+                let params = match endpoint {
+                    Endpoint::Import => IMPORT_PARAMS,
+                    Endpoint::Entries(Kind::Users) if methods == DELETE || methods == PATCH => REMOVAL_PARAMS,
+                    Endpoint::Entries(Kind::Users) => USERS_PARAMS,
+                    _ => PARAMS,
+                };
                 let handler = move |app: App, call: Call| handle(app, call, endpoint, methods[0].as_str());
                 routes.push(Route::new(methods, path, Action(endpoint.names().1), params, handler));
             }
@@ -122,6 +125,7 @@ async fn handle(app: App, call: Call, endpoint: Endpoint, method: &'static str) 
 async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &str) -> Result<Response, Refusal> {
     let (context, name, named) = (&call.context, call.value("name"), call.values.get("name").cloned());
     let shown = |body: Value| -> Result<Response, Refusal> { Ok(Response::ok(&body)?) };
+    let live_tokens = LiveTokens::parse(call.params.get("api_tokens"))?;
     match (endpoint, method) {
         (Endpoint::Entries(kind), "GET") => {
             let mut entries = resources::get(services, context, kind, named.as_deref())?;
@@ -129,8 +133,8 @@ async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &st
             shown(entries.into())
         }
         (Endpoint::Entries(kind), "PUT") => replied(resources::put(services, context, kind, name, body(call)?).await?),
-        (Endpoint::Entries(kind), "DELETE") => replied(resources::delete(services, context, kind, name).await?),
-        (Endpoint::Entries(kind), "PATCH") => replied(resources::patch(services, context, kind, named, body(call)?).await?),
+        (Endpoint::Entries(kind), "DELETE") => replied(resources::delete(services, context, kind, name, live_tokens).await?),
+        (Endpoint::Entries(kind), "PATCH") => replied(resources::patch(services, context, kind, named, body(call)?, live_tokens).await?),
         (Endpoint::Config(Config::Audit), "GET") => {
             shown(json!({"_readonly": [], "config": configs::get(services, Config::Audit)?["config"]}))
         }
@@ -163,7 +167,8 @@ async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &st
         (Endpoint::Import, "POST") => {
             let Value::Object(contents) = body(call)? else { return Err(Refusal::body("Could not parse content of request.")) };
             let run = if call.params.bool("dry_run", false)? { Run::Dry } else { Run::Real };
-            let imported = transfer::import(services, context, contents, run).await?;
+            let unlisted = if call.params.bool("replace", false)? { Unlisted::Delete(live_tokens) } else { Unlisted::Keep };
+            let imported = transfer::import(services, context, contents, unlisted, run).await?;
             let changes =
                 imported.changes.iter().map(|(operation, kind, name)| json!({"operation": operation, "type": kind, "name": name}));
             shown(json!({"applied": run == Run::Real, "changes": changes.collect::<Vec<_>>(), "notes": imported.notes}))

@@ -123,7 +123,7 @@ impl Proof {
     fn user(&self, document: &SecurityDocument) -> Option<User> {
         match &self.source {
             Source::Internal(hashes) => {
-                let user = document.users.get(&self.name).filter(|user| hashes.contains(&user.hash) && !user.is_disabled_service());
+                let user = document.users.get(&self.name).filter(|user| hashes.contains(&user.hash) && !user.is_disabled());
                 user.map(|user| internal_user(&self.name, user))
             }
             Source::Directory(user) => Some(user.clone()),
@@ -232,7 +232,7 @@ impl Authenticator {
 
     /// Returns the user's hash, and a new hash if it needs rehashing. Returns an empty list if the password is wrong.
     async fn matching_hashes(&self, compiled: &Compiled, basic: &Basic, turn: &Turn) -> Result<Vec<String>, Rejection> {
-        let hash = compiled.document.users.get(&basic.name).filter(|user| !user.is_disabled_service()).map(|user| user.hash.clone());
+        let hash = compiled.document.users.get(&basic.name).filter(|user| !user.is_disabled()).map(|user| user.hash.clone());
         let (password, decoys) = (basic.password.clone(), compiled.decoys.clone());
         let work = move || {
             let is_right = passwords::verify_at_constant_cost(&password, hash.as_deref(), &decoys);

@@ -148,6 +148,11 @@ impl SignInConfig {
         reached.any(|domain| matches!(domain.method, Method::Basic(Backend::Internal)))
     }
 
+    /// Whether a domain signs in others than internal users.
+    pub fn has_external_users(&self) -> bool {
+        self.domains.iter().any(|domain| !matches!(domain.method, Method::Basic(Backend::Internal | Backend::OwnAdministrator)))
+    }
+
     /// Returns the names of the domains whose keys are fetched from a provider.
     pub fn domains_with_published_keys(&self) -> Vec<&str> {
         self.key_sets().into_iter().map(|(name, _)| name).collect()

@@ -188,6 +188,11 @@ impl Authenticator {
         dn::is_listed(&self.admin_dns, subject)
     }
 
+    /// Whether any certificate is that of an admin.
+    pub fn has_admin_dns(&self) -> bool {
+        !self.admin_dns.is_empty()
+    }
+
     /// Returns the configuration folder.
     pub fn folder(&self) -> &Path {
         &self.folder

@@ -1,7 +1,7 @@
 //! The order of a sign-in: blocked addresses, admin certificate, API token, domains, anonymous access, impersonation.
 
 use super::basic::{Basic, Miss, internal_user};
-use super::config::{Backend, Domain, Method};
+use super::config::{Domain, Method};
 use super::jwt::TokenUser;
 use super::missing_roles::{MissingRolesLog, NoBackendRoles};
 use super::{Authenticator, Compiled, Rejection, Request, SignedIn, credentials, token_hash};
@@ -193,14 +193,10 @@ impl Authenticator {
         if user.kind != UserKind::Mapped || target.is_empty() || !allowed.iter().any(|allowed| pattern::matches(allowed, target)) {
             return Err(Rejection::Forbidden(format!("'{}' is not allowed to impersonate as '{target}'", user.name)));
         }
-        let has_external_users = compiled
-            .config
-            .domains
-            .iter()
-            .any(|domain| !matches!(domain.method, Method::Basic(Backend::Internal | Backend::OwnAdministrator)));
         let mut other = match compiled.document.users.get(target) {
+            Some(internal) if internal.is_disabled() => return Err(Rejection::Forbidden(format!("'{target}' is disabled"))),
             Some(internal) => internal_user(target, internal),
-            None if has_external_users => User { name: target.to_owned(), ..User::default() },
+            None if compiled.config.has_external_users() => User { name: target.to_owned(), ..User::default() },
             None => return Err(Rejection::Forbidden(format!("No such user:{target}"))),
         };
         other.address = user.address;

@@ -45,16 +45,19 @@ struct Entry {
 struct Mapping {
     role: String,
     users: Patterns,
+    /// The same without the names that were listed for an internal user who has been replaced since.
+    internal_users: Patterns,
     backend_roles: Patterns,
     and_backend_roles: Vec<Patterns>,
     hosts: Patterns,
 }
 
 impl Mapping {
-    fn new(role: &str, mapping: &RoleMapping) -> Self {
+    fn new(document: &SecurityDocument, role: &str, mapping: &RoleMapping) -> Self {
         Self {
             role: role.to_owned(),
             users: Patterns::of(&mapping.users),
+            internal_users: Patterns::of(mapping.users.iter().filter(|name| !document.is_mapping_withheld(role, name))),
             backend_roles: Patterns::of(&mapping.backend_roles),
             and_backend_roles: mapping.and_backend_roles.iter().map(|text| Patterns::of([text])).collect(),
             hosts: Patterns::of(&mapping.hosts),
@@ -63,7 +66,8 @@ impl Mapping {
 
     fn fits(&self, user: &User, address: Option<&str>) -> bool {
         let has = |patterns: &Patterns| user.backend_roles.iter().any(|role| patterns.matches(role));
-        self.users.matches(&user.name)
+        let names = if user.account.is_some() { &self.internal_users } else { &self.users };
+        names.matches(&user.name)
             || has(&self.backend_roles)
             || (!self.and_backend_roles.is_empty() && self.and_backend_roles.iter().all(has))
             || address.is_some_and(|address| self.hosts.matches(address))
@@ -87,7 +91,7 @@ impl Compiled {
                 .map(|(name, role)| (name.clone(), compile(stored, role)))
                 .collect(),
             tokens: stored.api_tokens.iter().map(|(id, token)| (id.clone(), compile(stored, &token.permissions))).collect(),
-            mappings: mappings.map(|(role, mapping)| Mapping::new(role, mapping)).collect(),
+            mappings: mappings.map(|(role, mapping)| Mapping::new(stored, role, mapping)).collect(),
             takes_backend_roles: resolution != "MAPPING_ONLY",
             options: Arc::new(Options {
                 system_indices: Patterns::of(&system_indices),

@@ -9,7 +9,7 @@ pub(super) fn current(state: &ClusterState, user: &User) -> Option<User> {
     let mut now = user.clone();
     let account = user.account.as_ref().filter(|account| !account.cluster.is_empty() && account.cluster == state.cluster_uuid);
     let (Some(account), Some(document)) = (account, &state.security) else { return Some(now) };
-    let stored = document.users.get(&user.name).filter(|stored| !stored.is_disabled_service())?;
+    let stored = document.users.get(&user.name).filter(|stored| !stored.is_disabled())?;
     now.roles = stored.roles.iter().cloned().collect();
     now.backend_roles = user.backend_roles.difference(&account.backend_roles).chain(&stored.backend_roles).cloned().collect();
     now.attributes.retain(|name, _| !name.starts_with(INTERNAL_ATTRIBUTES));

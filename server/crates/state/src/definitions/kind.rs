@@ -64,6 +64,8 @@ kinds! {
     Tenant = "tenant", secured!(tenants), Endpoint("TENANTS");
     Role = "role", secured!(roles), Endpoint("ROLES");
     User = "user", stores::USERS, Endpoint("INTERNALUSERS");
+    // What deleted users have left, which a new user of the same name does not get.
+    FormerUser = "former_user", stores::FORMER_USERS, NoRequest;
     RoleMapping = "role_mapping", secured!(role_mappings), Endpoint("ROLESMAPPING");
     ApiToken = "api_token", secured!(api_tokens), FullAdmin;
     WorkloadGroup =
@@ -96,6 +98,11 @@ impl Kind {
     /// Whether a definition of this kind is kept when it is deleted.
     pub fn is_restorable(self) -> bool {
         self.guard() != NoRequest
+    }
+
+    /// Whether the names of its definitions are those of users, roles and the like, which only an administrator may see.
+    pub fn names_security_entries(self) -> bool {
+        matches!(self.guard(), Endpoint(_)) || matches!(self, Kind::ApiToken | Kind::FormerUser)
     }
 
     /// Looks up a kind by its name. A leader of a later release may have kinds that this one does not know.

@@ -114,6 +114,20 @@ impl Definitions {
         self.0.insert(Kind::AnalysisFile.name().to_owned(), files);
     }
 
+    /// Replaces a definition that is here.
+    pub fn replace(&mut self, kind: Kind, name: &str, entry: &impl Serialize) {
+        if let Some(text) = self.0.get_mut(kind.name()).and_then(|texts| texts.get_mut(name)) {
+            *text = stores::text(entry);
+        }
+    }
+
+    /// Drops a definition.
+    pub(crate) fn remove(&mut self, kind: Kind, name: &str) {
+        if let Some(texts) = self.0.get_mut(kind.name()) {
+            texts.remove(name);
+        }
+    }
+
     /// Looks up a definition.
     pub fn get(&self, kind: Kind, name: &str) -> Option<&Arc<str>> {
         self.0.get(kind.name())?.get(name)

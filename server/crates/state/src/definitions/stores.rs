@@ -75,6 +75,15 @@ pub(super) const USERS: Store = Store {
     ..secured!(users)
 };
 
+pub(super) const FORMER_USERS: Store = Store {
+    read: |state| {
+        let carried = state.security.as_ref()?.former_users.iter().filter(|(name, _)| *name != OWN_ADMINISTRATOR);
+        (state.feature_level >= feature_level::FORMER_USERS).then(|| texts(carried))
+    },
+    write: |state, change| set(&mut security(state)?.former_users, change),
+    may_differ: |one, other| crosses(feature_level::FORMER_USERS, one, other) || (USERS.may_differ)(one, other),
+};
+
 pub(super) const SCRIPTS: Store = Store {
     read: |state| Some(texts(state.scripts.iter())),
     write: |state, change| set(Arc::make_mut(&mut state.scripts), change),

@@ -1,6 +1,6 @@
 //! The difference between two security documents, entry by entry.
 
-use super::{ActionGroup, ApiToken, InternalUser, Role, RoleMapping, SecurityDocument};
+use super::{ActionGroup, ApiToken, FormerUser, InternalUser, Role, RoleMapping, SecurityDocument};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -27,6 +27,8 @@ pub enum Change {
     Config(Value),
     /// The audit configuration.
     Audit(Value),
+    /// What deleted users of this name have left. Needs feature level 14.
+    FormerUser(String, Option<FormerUser>),
 }
 
 impl Change {
@@ -42,6 +44,7 @@ impl Change {
             Change::Tenant(name, _) => ("tenants", name.as_str()),
             Change::Config(_) => ("config", "config"),
             Change::Audit(_) => ("audit", "config"),
+            Change::FormerUser(name, _) => ("formerusers", name.as_str()),
         }
     }
 
@@ -55,6 +58,7 @@ impl Change {
             Change::ApiToken(id, entry) => (document.api_tokens.contains_key(id), entry.is_some()),
             Change::NodesDn(name, entry) => (document.nodes_dn.contains_key(name), entry.is_some()),
             Change::Tenant(name, entry) => (document.tenants.contains_key(name), entry.is_some()),
+            Change::FormerUser(name, entry) => (document.former_users.contains_key(name), entry.is_some()),
             Change::Config(_) | Change::Audit(_) => (true, true),
         };
         match (before, after) {
@@ -75,6 +79,7 @@ impl Change {
             Change::Tenant(name, entry) => set(&mut document.tenants, name, entry.as_ref()),
             Change::Config(config) => document.config = config.clone(),
             Change::Audit(audit) => document.audit = audit.clone(),
+            Change::FormerUser(name, entry) => set(&mut document.former_users, name, entry.as_ref()),
         }
     }
 }
@@ -96,6 +101,7 @@ impl SecurityDocument {
         changes.extend(differences(&self.api_tokens, &new.api_tokens, Change::ApiToken));
         changes.extend(differences(&self.nodes_dn, &new.nodes_dn, Change::NodesDn));
         changes.extend(differences(&self.tenants, &new.tenants, Change::Tenant));
+        changes.extend(differences(&self.former_users, &new.former_users, Change::FormerUser));
         changes.extend((self.config != new.config).then(|| Change::Config(new.config.clone())));
         changes.extend((self.audit != new.audit).then(|| Change::Audit(new.audit.clone())));
         changes

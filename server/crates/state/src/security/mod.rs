@@ -1,14 +1,19 @@
 //! The security document: users, roles, role mappings, action groups and the sign-in configuration.
 
 mod change;
+mod former_users;
 pub mod tenancy;
 
 pub use change::Change;
+pub use former_users::{FormerUser, Leftovers};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt;
+
+/// The attribute that disables a user if it is `false`.
+const ENABLED: &str = "enabled";
 
 /// Everything that decides who may do what. Built-in roles and action groups are not stored here.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -41,6 +46,9 @@ pub struct SecurityDocument {
     /// Whether the password of `admin` is accepted whatever `config` says, because `config` may have come from another cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub admits_own_administrator: bool,
+    /// What deleted users have left, by name. From feature level 14.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub former_users: BTreeMap<String, FormerUser>,
 }
 
 /// Omits the contents, to keep hashes and keys out of logs.
@@ -86,12 +94,29 @@ impl InternalUser {
 
     /// Whether it is a service account that may get a password.
     pub fn is_enabled_service(&self) -> bool {
-        self.is_service() && self.has("enabled", "true")
+        self.is_service() && self.has(ENABLED, "true")
     }
 
-    /// Whether it is a service account that may not sign in.
-    pub fn is_disabled_service(&self) -> bool {
-        self.is_service() && self.has("enabled", "false")
+    /// Whether it may not sign in.
+    pub fn is_disabled(&self) -> bool {
+        self.has(ENABLED, "false")
+    }
+
+    /// Whether it is disabled in a way that a release below feature level 14 ignores.
+    pub fn is_disabled_person(&self) -> bool {
+        self.is_disabled() && !self.is_service()
+    }
+
+    /// Keeps it from signing in.
+    pub fn disable(&mut self) {
+        self.attributes.insert(ENABLED.to_owned(), "false".to_owned());
+    }
+
+    /// Lets a disabled user sign in again.
+    pub fn enable(&mut self) {
+        if self.is_disabled() {
+            self.attributes.insert(ENABLED.to_owned(), "true".to_owned());
+        }
     }
 
     fn has(&self, attribute: &str, value: &str) -> bool {

@@ -51,6 +51,7 @@ impl Offer {
         }
         if self.source.as_ref().is_none_or(|(before, known)| *known != of_indices || Definitions::may_differ(state, before)) {
             self.definitions = super::definitions(state, group).await?;
+            state.withhold_users_from_standby(&mut self.definitions, request.feature_level);
             self.digests = self.definitions.digests();
         }
         self.source = Some((Arc::clone(state), of_indices));

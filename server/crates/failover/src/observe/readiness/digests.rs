@@ -7,7 +7,7 @@ use crate::peers::calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, cal
 use std::collections::BTreeMap;
 use tandem_common::Result;
 use tandem_following::CcrServices;
-use tandem_state::definitions::{Difference, Digests, Guard, Kind, Mismatch, plural};
+use tandem_state::definitions::{Difference, Digests, Kind, Mismatch, plural};
 use tandem_state::groups::Peer;
 
 /// Asks a leader for its digests under `role`, and returns the differences by kind.
@@ -47,7 +47,7 @@ fn by_kind(found: Vec<Difference>) -> BTreeMap<String, Differences> {
 
 /// Replaces the names of users, roles and the like with their number. Only an administrator sees them.
 pub(super) fn withhold_security(all: &mut BTreeMap<String, Differences>) {
-    for kind in Kind::ALL.iter().filter(|kind| matches!(kind.guard(), Guard::Endpoint(_)) || **kind == Kind::ApiToken) {
+    for kind in Kind::ALL.iter().filter(|kind| kind.names_security_entries()) {
         if let Some(found) = all.get_mut(&plural(kind.name())) {
             *found = Differences { withheld: found.missing.len() + found.different.len(), ..Differences::default() };
         }

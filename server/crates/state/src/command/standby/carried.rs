@@ -144,7 +144,7 @@ fn in_security(state: &ClusterState, group: &Group, command: &SecurityCommand) -
     };
     let own = if group.is_followed() { OwnEntries::of(state) } else { OwnEntries::default() };
     let is_carried = |change: &&Change| match change {
-        Change::User(name, _) => name != OWN_ADMINISTRATOR,
+        Change::User(name, _) | Change::FormerUser(name, _) => name != OWN_ADMINISTRATOR,
         Change::Role(name, _) => !own.roles.contains(name),
         Change::ActionGroup(name, _) => !own.action_groups.contains(name),
         Change::RoleMapping(..) | Change::ApiToken(..) | Change::Tenant(..) | Change::Config(_) => true,
