@@ -25,6 +25,7 @@ use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_indices::{Role, ShardKey};
 use tandem_proto::shard as wire;
 use tandem_query::SearchSource;
+use tandem_security::authentication::ForeignIssuers;
 use tandem_shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 use tandem_state::ClusterState;
 use tandem_state::allocation::sizes::DiskReport;
@@ -131,6 +132,10 @@ crate::requests! {
     }
     /// The node's certificates.
     GetCertificates -> NodeCertificates, "Certificate/List" => "Certificate/List" { Ok(certificates::local(&services.cluster)) }
+    /// The issuers of tokens that the node has seen and their domains do not expect. From feature level 14 on.
+    GetForeignIssuers -> ForeignIssuers, "Security/ForeignIssuers" => "Security/ForeignIssuers" {
+        Ok(services.authenticator.foreign_issuers(&services.cluster.state()))
+    }
     /// Clears the cached credentials of one user, or of all.
     FlushCredentials(user: Option<String>) -> (), "Security/FlushCache" => "Security/Done" {
         services.authenticator.flush(user.as_deref());

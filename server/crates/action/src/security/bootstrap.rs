@@ -14,7 +14,7 @@ use tandem_common::env::{clock, fs};
 use tandem_common::settings::catalogue::{DATA_PATH, INITIAL_ADMIN_PASSWORD_FILE, SECURITY_DISABLED};
 use tandem_common::{Action, Context, Error, Result, Settings, Subject, blocking, log};
 use tandem_config::Config;
-use tandem_security::authentication::config::default_config;
+use tandem_security::authentication::config::{SignInConfig, default_config};
 use tandem_security::authentication::{Authenticator, Seed, passwords};
 use tandem_security::authorization::builtin_role_mappings;
 use tandem_security::{audit, files};
@@ -176,6 +176,11 @@ fn seed(settings: &Settings, folder: &Path) -> Result<Seed> {
     }
     for note in transfer::merge(&mut document, settings, &contents).map_err(invalid)? {
         log::warn!(%note, "a security file is not used as written");
+    }
+    // A node that only joins reads the files too, and must start with a domain that its cluster has had for long.
+    for (name, remedy) in SignInConfig::parse(&document.config, Path::new("")).loose_domains() {
+        log::warn!(domain = name, %remedy, "a new cluster disables a sign-in domain of config.yml");
+        document.config["authc"][name.as_str()]["http_enabled"] = false.into();
     }
     let given = given_password(settings)?;
     let mut seed = Seed { document, generated_password: None, is_given: given.is_some() || !contents.is_empty() };

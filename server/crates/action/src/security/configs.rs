@@ -7,11 +7,14 @@ use super::shape::Shape::{Flag, Integer, Map, Object, Text, Texts};
 use super::shape::{self, Fields};
 use super::{Refusal, Reply, document, tenancy};
 use crate::Services;
+use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetForeignIssuers;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::Arc;
-use tandem_common::Context;
 use tandem_common::settings::catalogue::RESTAPI_CONFIG_MODIFICATION;
+use tandem_common::{Context, feature_level, join_all};
+use tandem_security::authentication::ForeignIssuers;
 use tandem_security::authentication::config::SignInConfig;
 use tandem_state::security::SecurityDocument;
 use tandem_state::security::tenancy::switch_off;
@@ -122,7 +125,9 @@ impl Config {
     fn put_usable(self, document: &mut SecurityDocument, body: Value) -> Result<Edited, Refusal> {
         let current = self.get(document);
         let (known, _) = self.put(document, current).unwrap_or_default();
+        let former_config = document.config.clone();
         let (unusable, notes) = self.put(document, body)?;
+        refuse_new_loose_domains(&former_config, &document.config)?;
         match unusable.into_iter().find(|part| !known.contains(part)) {
             Some(part) => Err(Refusal::bad(part)),
             None => Ok(Edited { notes, ..Edited::default() }),
@@ -133,6 +138,35 @@ impl Config {
         let is_open = self == Config::Audit || RESTAPI_CONFIG_MODIFICATION.get(&services.settings);
         if is_open || Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) { Ok(()) } else { Err(Refusal::denied()) }
     }
+}
+
+/// Refuses a domain that begins to accept tokens which are meant for others. One that has done so before keeps working.
+pub(super) fn refuse_new_loose_domains(before: &Value, after: &Value) -> Result<(), Refusal> {
+    let known = SignInConfig::parse(before, Path::new("")).loose_domains();
+    let loose = SignInConfig::parse(after, Path::new("")).loose_domains();
+    match loose.iter().find(|(name, _)| !known.contains_key(*name)) {
+        Some((name, remedy)) => Err(Refusal::bad(format!("[authc.{name}]: {remedy}."))),
+        None => Ok(()),
+    }
+}
+
+/// Returns the issuers whose tokens any node has seen, and that their domains do not accept from feature level 14 on. A node that is
+/// silent, or of an earlier release, adds none.
+#[tandem_common::boxed]
+pub async fn foreign_issuers(services: &Services, context: &Context) -> ForeignIssuers {
+    let state = services.cluster.state();
+    let mut all = services.authenticator.foreign_issuers(&state);
+    if all.is_empty() {
+        return all;
+    }
+
+    let upgraded = state.nodes.values().filter(|node| node.feature_level >= feature_level::DISCOVERED_ISSUERS);
+    let asked: Vec<_> = upgraded.map(|node| ask(services, context, &node.id, GetForeignIssuers, STATS_TIMEOUT)).collect();
+    for (domain, seen) in join_all(asked).await.into_iter().flatten().flatten() {
+        all.entry(domain).or_default().extend(seen);
+    }
+    all.retain(|_, seen| !seen.is_empty());
+    all
 }
 
 /// Returns a configuration under the key `config`, without its secrets.

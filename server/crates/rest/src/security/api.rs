@@ -9,7 +9,7 @@ use tandem_action::Services;
 use tandem_action::security::configs::{self, Config};
 use tandem_action::security::transfer::{self, Run, Unlisted};
 use tandem_action::security::{Kind, LiveTokens, Refusal, flush_cache, resources, service_accounts, tenancy, tokens};
-use tandem_common::{Action, Result};
+use tandem_common::{Action, Error, Result};
 
 const GET: &[Method] = &[Method::GET];
 const PUT: &[Method] = &[Method::PUT];
@@ -138,7 +138,14 @@ async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &st
         (Endpoint::Config(Config::Audit), "GET") => {
             shown(json!({"_readonly": [], "config": configs::get(services, Config::Audit)?["config"]}))
         }
-        (Endpoint::Config(config), "GET") => shown(configs::get(services, config)?),
+        (Endpoint::Config(Config::SignIn), "GET") => {
+            let mut config = configs::get(services, Config::SignIn)?;
+            let foreign = configs::foreign_issuers(services, context).await;
+            if !foreign.is_empty() {
+                config["tandem"]["foreign_issuers"] = serde_json::to_value(foreign).map_err(|error| Error::internal(error.to_string()))?;
+            }
+            shown(config)
+        }
         (Endpoint::Config(config), "PUT") => replied(configs::put(services, context, config, body(call)?).await?),
         (Endpoint::Config(config), "PATCH") => replied(configs::patch(services, context, config, body(call)?).await?),
         (Endpoint::Listeners, "GET") => shown(configs::listeners(services)?),

@@ -14,6 +14,7 @@ use crate::authorization::pattern::{Pattern, Patterns, regex_of};
 use regex::Regex;
 use serde::Serialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::fs;
@@ -156,6 +157,19 @@ impl SignInConfig {
     /// Returns the names of the domains whose keys are fetched from a provider.
     pub fn domains_with_published_keys(&self) -> Vec<&str> {
         self.key_sets().into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// Returns the domains that accept tokens which are meant for others, by name, each with the remedy.
+    pub fn loose_domains(&self) -> BTreeMap<String, String> {
+        let mut loose = BTreeMap::new();
+        for domain in &self.domains {
+            if let Method::Token(issuer) = &domain.method
+                && let Some(remedy) = issuer.missing_check()
+            {
+                loose.insert(domain.name.clone(), remedy);
+            }
+        }
+        loose
     }
 
     /// Returns the published keys, each with the name of its domain.

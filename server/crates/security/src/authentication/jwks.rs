@@ -51,6 +51,7 @@ struct Fetched {
     age_when_received: Duration,
     keys: Vec<(Option<String>, DecodingKey)>,
     endpoints: Option<Endpoints>,
+    issuer: Option<String>,
 }
 
 impl KeySet {
@@ -85,6 +86,12 @@ impl KeySet {
     pub(super) async fn endpoints(&self) -> Option<Endpoints> {
         self.read_file_once().await;
         self.usable()?.endpoints.clone()
+    }
+
+    /// Returns the issuer of the discovery document. If no document has named one, its URL does.
+    pub(super) fn issuer(&self) -> Option<String> {
+        let named = self.fetched.load().as_ref().and_then(|fetched| fetched.issuer.clone());
+        named.or_else(|| self.provider.issuer_by_url().map(str::to_owned))
     }
 
     /// Fetches the keys if that is due. The first call always does, because a key from the file may have been withdrawn.
@@ -155,6 +162,7 @@ impl KeySet {
         let failure = match clock::timeout(FETCH_TIMEOUT, Box::pin(self.provider.fetch())).await {
             Some(Ok(mut published)) => {
                 published.endpoints = published.endpoints.or_else(|| self.fetched.load().as_ref()?.endpoints.clone());
+                published.issuer = published.issuer.or_else(|| self.fetched.load().as_ref()?.issuer.clone());
                 self.write_file(published.clone()).await;
                 self.accept(published, Duration::ZERO);
                 None
@@ -182,7 +190,10 @@ impl KeySet {
 
     fn accept(&self, published: Published, age_when_received: Duration) {
         let keys = published.keys.iter().filter_map(signing_key).take(KEYS_MAX).collect();
-        self.fetched.store(Some(Arc::new(Fetched { received_at: clock::now(), age_when_received, keys, endpoints: published.endpoints })));
+        // A file of 0.13 has the issuer only among the endpoints.
+        let issuer = published.issuer.or_else(|| Some(published.endpoints.as_ref()?.issuer.clone()));
+        let fetched = Fetched { received_at: clock::now(), age_when_received, keys, endpoints: published.endpoints, issuer };
+        self.fetched.store(Some(Arc::new(fetched)));
     }
 }
 

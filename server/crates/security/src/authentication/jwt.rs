@@ -2,12 +2,13 @@
 
 use super::config::{Authorities, Section};
 use super::console_clients::Registration;
+use super::foreign_issuers::ForeignIssuer;
 use super::jwks::KeySet;
 use super::missing_roles::{MissingRolesLog, NoBackendRoles};
 use super::provider::{Location, Provider};
 use super::{Request, credentials, signatures};
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Algorithm, DecodingKey, Validation};
+use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, Validation};
 use serde_json::Value;
 use std::path::Path;
 use tandem_common::security::User;
@@ -15,6 +16,9 @@ use tandem_common::settings::split_list;
 
 /// The maximum configurable clock skew.
 const CLOCK_SKEW_SECONDS_MAX: u64 = 3_600;
+
+/// The key by which a domain says that its tokens have no claim `aud`.
+const NO_AUDIENCE: &str = "no_audience";
 
 /// The issuer whose tokens a domain accepts.
 pub(super) struct Issuer {
@@ -26,6 +30,8 @@ pub(super) struct Issuer {
     /// The path of the claim with the backend roles; empty if there is none.
     roles: Vec<String>,
     validation: Validation,
+    /// Whether the domain lists no issuer, and so takes that of its discovery document.
+    pub(super) discovers_issuer: bool,
     /// The client as which the console gets tokens of this issuer.
     pub(super) console: Option<Registration>,
     pub(super) missing_roles: MissingRolesLog,
@@ -36,6 +42,8 @@ pub(super) struct TokenUser {
     pub(super) user: User,
     /// Why it has no backend roles, if it has none.
     pub(super) no_backend_roles: Option<NoBackendRoles>,
+    /// Set if it is not from the issuer of the discovery document.
+    pub(super) foreign_issuer: Option<ForeignIssuer>,
 }
 
 enum Keys {
@@ -52,8 +60,13 @@ impl Issuer {
         let suits_console = config.text("openid_connect_url").is_some() && header == "authorization";
         let console = if suits_console { Registration::parse(config) } else { None };
 
-        let published = |location| {
-            let provider = Provider::new(location, Authorities::parse(config, prefix, folder));
+        let issuers = config.list("required_issuer");
+        let discovery_url = config.text("openid_connect_url");
+        let discovers_issuer = discovery_url.is_some() && issuers.is_empty();
+        let published = |location: Location| {
+            let is_needed = discovers_issuer || !matches!(location, Location::Keys(_));
+            let discovery_url = if is_needed { discovery_url } else { None };
+            let provider = Provider::new(location, Authorities::parse(config, prefix, folder), discovery_url);
             provider.map(|provider| Keys::Published(Box::new(KeySet::new(provider))))
         };
         let keys = match (config.text("jwks_uri"), config.text("openid_connect_url"), config.split_list("signing_key")) {
@@ -74,8 +87,9 @@ impl Issuer {
         // As in OpenSearch, a token without `exp` does not expire. The library skips absent claims, so `aud` and `iss` are marked as
         // required below if they are configured.
         validation.required_spec_claims.clear();
-        let (audiences, issuers) = (config.split_list("required_audience"), config.list("required_issuer"));
-        validation.validate_aud = !audiences.is_empty();
+        let audiences = config.split_list("required_audience");
+        // Without a list of audiences, the library then refuses every token that has one.
+        validation.validate_aud = !audiences.is_empty() || config.flag(NO_AUDIENCE, false);
         if !audiences.is_empty() {
             validation.set_audience(&audiences);
             validation.required_spec_claims.insert("aud".into());
@@ -92,6 +106,7 @@ impl Issuer {
             subject: Some(config.list("subject_key")).filter(|path| !path.is_empty()).unwrap_or_else(|| vec!["sub".into()]),
             roles: config.list("roles_key"),
             validation,
+            discovers_issuer,
             console,
             missing_roles: MissingRolesLog::new(config.list("roles_key")),
         })
@@ -103,6 +118,27 @@ impl Issuer {
             Keys::Published(set) => Some(set.as_ref()),
             Keys::Configured(_) => None,
         }
+    }
+
+    /// Returns what the domain has to add so that it refuses the other tokens that its keys sign. A shared secret signs no others.
+    pub(super) fn missing_check(&self) -> Option<String> {
+        let has_provider_keys = match &self.keys {
+            Keys::Published(_) => true,
+            Keys::Configured(keys) => keys.iter().any(|key| key.family() != AlgorithmFamily::Hmac),
+        };
+        if has_provider_keys && !self.validation.validate_aud {
+            return Some(format!(
+                "a token for another application would sign in. Set [required_audience] to the claim [aud] of your tokens, or \
+                 [{NO_AUDIENCE}: true] if they have none"
+            ));
+        }
+        if self.key_set().is_some() && !self.discovers_issuer && self.validation.iss.is_none() {
+            return Some(
+                "a token of another issuer with the same keys would sign in. Set [required_issuer] to the claim [iss] of your tokens"
+                    .into(),
+            );
+        }
+        None
     }
 
     pub(super) fn keep_keys_in(&mut self, folder: &Path) {
@@ -163,7 +199,21 @@ impl Issuer {
         let attributes = lasting.map(|(key, claim)| (format!("attr.jwt.{key}"), text(claim))).collect();
         let user = User { name: name.filter(|name| !name.is_empty())?, backend_roles, attributes, ..User::default() };
         let no_backend_roles = user.backend_roles.is_empty().then(|| NoBackendRoles::diagnose(claims, &self.roles));
-        Some(TokenUser { user, no_backend_roles })
+        Some(TokenUser { user, no_backend_roles, foreign_issuer: self.foreign_issuer(claims) })
+    }
+
+    fn foreign_issuer(&self, claims: &Value) -> Option<ForeignIssuer> {
+        if !self.discovers_issuer {
+            return None;
+        }
+        let expected = self.key_set().and_then(KeySet::issuer);
+        let issuer = claims["iss"].as_str().unwrap_or_default();
+        // The URL of a discovery document does not tell whether its issuer ends with a slash.
+        let is_expected = expected.as_ref().is_some_and(|expected| expected.trim_end_matches('/') == issuer.trim_end_matches('/'));
+        if is_expected && !issuer.is_empty() {
+            return None;
+        }
+        Some(ForeignIssuer::new(issuer, expected))
     }
 }
 

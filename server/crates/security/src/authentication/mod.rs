@@ -13,6 +13,7 @@ mod certificate;
 pub mod config;
 mod console_clients;
 mod dn;
+mod foreign_issuers;
 mod jwks;
 mod jwt;
 mod key_files;
@@ -29,6 +30,7 @@ mod throttle;
 
 pub use basic::internal_user;
 pub use console_clients::ConsoleClient;
+pub use foreign_issuers::{ForeignIssuer, ForeignIssuers};
 pub use provider::Endpoints;
 
 use crate::audit::RequestLine;
@@ -120,6 +122,7 @@ pub struct Authenticator {
     /// When each combination of user and address was last audited, by its hash.
     sessions: Mutex<LruCache<u64, Instant>>,
     session_hasher: RandomState,
+    foreign_issuers: Mutex<ForeignIssuers>,
     /// The seed of the security document, until the document exists.
     pub seed: Mutex<Option<Seed>>,
     /// Held while this node edits the security document, so that its edits do not conflict with each other.
@@ -173,6 +176,7 @@ impl Authenticator {
             passwords: basic::Passwords::new(settings),
             sessions: Mutex::new(LruCache::sparse(ENTRIES_MAX)),
             session_hasher: RandomState::new(),
+            foreign_issuers: Mutex::default(),
             seed: Mutex::new(None),
             editing: tokio::sync::Mutex::new(()),
         }

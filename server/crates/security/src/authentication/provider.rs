@@ -10,6 +10,7 @@ use tandem_common::settings::origins::origin_of;
 use tandem_common::{Error, Result, json, log, outside};
 use tandem_tls::http;
 
+const DISCOVERY_PATH: &str = "/.well-known/openid-configuration";
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 /// The client divides it among the addresses of a name. It is well below the time for a fetch, so a silent address leaves time for the next.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -32,6 +33,9 @@ pub(super) enum Location {
 pub(super) struct Provider {
     location: Location,
     authorities: Authorities,
+    /// The URL of a discovery document, even if the keys are elsewhere. It is no part of what names the file of the keys.
+    #[serde(skip)]
+    discovery_url: Option<String>,
 }
 
 /// What a provider has published at one time.
@@ -41,12 +45,15 @@ pub(super) struct Published {
     /// The entries of its key set.
     pub(super) keys: Vec<Value>,
     pub(super) endpoints: Option<Endpoints>,
+    /// The issuer that its discovery document names.
+    #[serde(default)]
+    pub(super) issuer: Option<String>,
 }
 
 /// The part of a discovery document that the authorization code flow needs, under the names of that document.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Endpoints {
-    issuer: String,
+    pub(super) issuer: String,
     authorization_endpoint: String,
     token_endpoint: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -58,7 +65,7 @@ pub struct Endpoints {
 }
 
 impl Provider {
-    pub(super) fn new(location: Location, authorities: Authorities) -> Result<Self, String> {
+    pub(super) fn new(location: Location, authorities: Authorities, discovery_url: Option<&str>) -> Result<Self, String> {
         let urls = match &location {
             Location::Keys(url) | Location::Discovery(url) => vec![url],
             Location::Both { keys, discovery } => vec![keys, discovery],
@@ -66,7 +73,13 @@ impl Provider {
         if !urls.iter().all(|url| Url::parse(url).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))) {
             return Err("the URL of the provider must start with https:// or http://".into());
         }
-        Ok(Self { location, authorities })
+        Ok(Self { location, authorities, discovery_url: discovery_url.map(str::to_owned) })
+    }
+
+    /// Returns the issuer that the URL of the discovery document stands for, by the rule of OpenID Connect Discovery.
+    pub(super) fn issuer_by_url(&self) -> Option<&str> {
+        let url = self.discovery_url.as_deref()?;
+        url.split('?').next()?.strip_suffix(DISCOVERY_PATH)
     }
 
     pub(super) async fn fetch(&self) -> Result<Published> {
@@ -74,27 +87,32 @@ impl Provider {
         let build = move || http::client(pem.as_deref())?.connect_timeout(CONNECT_TIMEOUT).build().map_err(failed);
         let client = outside::read_files("the CAs of key sets", build).await?;
 
-        let (set, endpoints) = match &self.location {
-            Location::Keys(url) => (get(&client, url).await?, None),
-            Location::Both { keys, discovery } => {
-                // Tokens must not depend on an address that only the console needs, and that nodes may be unable to reach.
-                let (set, document) = tokio::join!(get(&client, keys), clock::timeout(ENDPOINTS_TIMEOUT, get(&client, discovery)));
-                let document = document.and_then(Result::ok);
-                if document.is_none() {
-                    log::warn!("the discovery document of a token issuer was not fetched; the console needs it for single sign-on");
-                }
-                (set?, document.and_then(|document| Endpoints::parse(&document, discovery)))
-            }
-            Location::Discovery(url) => {
+        let (set, document) = match (&self.location, &self.discovery_url) {
+            (Location::Discovery(url), _) => {
                 let document = get(&client, url).await?;
                 let named = document["jwks_uri"].as_str().filter(|named| keeps_tls(named, url));
                 let named = named.ok_or_else(|| Error::illegal_argument("the discovery document has no [jwks_uri], or one without TLS"))?;
-                (get(&client, named).await?, Endpoints::parse(&document, url))
+                (get(&client, named).await?, document)
             }
+            (Location::Keys(keys) | Location::Both { keys, .. }, Some(discovery)) => {
+                // The keys must not depend on an address that nodes may be unable to reach.
+                let (set, document) = tokio::join!(get(&client, keys), clock::timeout(ENDPOINTS_TIMEOUT, get(&client, discovery)));
+                let document = document.and_then(Result::ok);
+                if document.is_none() {
+                    log::warn!("the discovery document of a token issuer was not fetched; it names the issuer, and the console needs it");
+                }
+                (set?, document.unwrap_or_default())
+            }
+            (Location::Keys(keys) | Location::Both { keys, .. }, None) => (get(&client, keys).await?, Value::Null),
         };
 
         let keys = set["keys"].as_array().ok_or_else(|| Error::illegal_argument("the key set has no [keys]"))?;
-        Ok(Published { fetched_at_millis: clock::wall_millis(), keys: keys.clone(), endpoints })
+        Ok(Published {
+            fetched_at_millis: clock::wall_millis(),
+            keys: keys.clone(),
+            endpoints: self.discovery_url.as_ref().and_then(|url| Endpoints::parse(&document, url)),
+            issuer: document["issuer"].as_str().map(str::to_owned),
+        })
     }
 }
 

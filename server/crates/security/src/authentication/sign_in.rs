@@ -14,7 +14,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::AUTHCZ_IMPERSONATION;
-use tandem_common::{Action, Context, Subject, Tasks, pattern};
+use tandem_common::{Action, Context, Subject, Tasks, feature_level, pattern};
 use tandem_state::ClusterState;
 
 /// How long a request waits for a starting node to join and to get the security document.
@@ -155,7 +155,16 @@ impl Authenticator {
                 (Method::Token(issuer), _) => {
                     if let Some((token, parameter)) = issuer.token(request) {
                         match Box::pin(issuer.user(token)).await {
-                            Ok(TokenUser { user, no_backend_roles }) => {
+                            Ok(TokenUser { user, no_backend_roles, foreign_issuer }) => {
+                                if let Some(foreign) = foreign_issuer {
+                                    self.note_foreign_issuer(&domain.name, foreign);
+                                    // Until then an older node would admit the token, and the operator can still list its issuer.
+                                    if cluster.state().feature_level >= feature_level::DISCOVERED_ISSUERS {
+                                        let reason = "the token is not from the issuer of the discovery document";
+                                        failure.wrong = Some(format!("[{}]: {reason}", domain.name));
+                                        continue;
+                                    }
+                                }
                                 let missing_roles = Some((&issuer.missing_roles, no_backend_roles));
                                 return Ok(Identity { user, domain: domain.name.as_str(), parameter, missing_roles });
                             }
