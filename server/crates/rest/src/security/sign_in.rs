@@ -110,6 +110,7 @@ fn refusal(cluster: &ClusterService, rejection: Rejection) -> Response {
         Rejection::Bearer => Response::plain(401, "").with_header(WWW_AUTHENTICATE, "Bearer realm=\"OpenSearch Security\""),
         Rejection::Failed => Response::plain(401, "Authentication finally failed"),
         Rejection::Busy => Response::plain(429, "Too many passwords wait to be checked").with_header(RETRY_AFTER, "1"),
+        Rejection::RolesUnknown => Response::plain(503, "The roles of the user cannot be read from LDAP").with_header(RETRY_AFTER, "10"),
         Rejection::Forbidden(reason) => Response::failure(403, "security_exception", &reason),
     }
 }

@@ -12,6 +12,7 @@ mod basic;
 mod certificate;
 pub mod config;
 mod console_clients;
+mod directory_roles;
 mod dn;
 mod foreign_issuers;
 mod jwks;
@@ -103,6 +104,8 @@ pub enum Rejection {
     Failed,
     /// The password was not checked, because too many others are waiting.
     Busy,
+    /// The credentials are right, but the directory with the user's roles is down.
+    RolesUnknown,
     /// A forbidden header or impersonation, with the reason.
     Forbidden(String),
 }

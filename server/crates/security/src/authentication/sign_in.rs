@@ -88,11 +88,13 @@ impl Authenticator {
                 user =
                     self.impersonate(compiled, &user, target).inspect_err(|_| audit::refused_impersonation(&state, line, &user, target))?;
             }
-            if user.kind == UserKind::Mapped && identity.domain != "anonymous" {
-                for source in &compiled.config.role_sources {
-                    let roles = Box::pin(source.roles(&user, self.cache_time)).await;
-                    user.backend_roles.extend(roles);
-                }
+            if user.kind == UserKind::Mapped
+                && identity.domain != "anonymous"
+                && !compiled.config.role_sources.is_empty()
+                && let Err(rejection) = self.add_directory_roles(access, compiled, &mut user).await
+            {
+                audit::failed_login(&state, line, address, Some(&user.name), "the roles of the user cannot be read from LDAP");
+                return Err(rejection);
             }
         }
         if let Some(account) = &mut user.account {

@@ -155,6 +155,17 @@ impl Compiled {
     }
 }
 
+/// Iterates over the roles that hide documents or fields, and that a backend role can give.
+pub(crate) fn restricting_group_roles<'a>(document: &'a SecurityDocument, settings: &Settings) -> impl Iterator<Item = &'a String> {
+    let takes_backend_roles = !ROLES_MAPPING_RESOLUTION.get(settings).eq_ignore_ascii_case("MAPPING_ONLY");
+    let is_given_by_group = move |name: &&String| {
+        let mapping = document.role_mappings.get(*name);
+        takes_backend_roles || mapping.is_some_and(|mapping| !mapping.backend_roles.is_empty() || !mapping.and_backend_roles.is_empty())
+    };
+    let restricting = document.roles.iter().filter(|(_, role)| role.index_permissions.iter().any(IndexPermission::restricts));
+    restricting.map(|(name, _)| name).filter(is_given_by_group)
+}
+
 fn joined(names: &BTreeSet<String>) -> String {
     names.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
 }

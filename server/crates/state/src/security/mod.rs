@@ -156,6 +156,13 @@ pub struct IndexPermission {
     pub masked_fields: Vec<String>,
 }
 
+impl IndexPermission {
+    /// Whether it hides documents or fields, or masks them.
+    pub fn restricts(&self) -> bool {
+        self.dls.as_ref().is_some_and(|query| !query.trim().is_empty()) || !self.fls.is_empty() || !self.masked_fields.is_empty()
+    }
+}
+
 /// Maps users, backend roles and hosts to a role.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

@@ -4,7 +4,7 @@ mod connection;
 mod roles;
 mod session;
 
-pub(super) use roles::RoleSource;
+pub(super) use roles::{DirectoryRoles, RoleSource};
 
 use super::config::Section;
 use connection::Server;

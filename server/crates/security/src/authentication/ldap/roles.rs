@@ -37,8 +37,16 @@ pub(in crate::authentication) struct RoleSource {
     skipped_users: Patterns,
     not_nested: Patterns,
     excluded_roles: Patterns,
-    /// The cached roles and their expiry time.
-    cache: Mutex<LruCache<Key, (BTreeSet<String>, Instant)>>,
+    /// The last answer about each user, and its expiry time.
+    cache: Mutex<LruCache<Key, (DirectoryRoles, Instant)>>,
+}
+
+/// What a directory says of a user's backend roles.
+#[derive(Clone)]
+pub(in crate::authentication) enum DirectoryRoles {
+    Known(BTreeSet<String>),
+    /// The directory is down. These are the roles that it has named last, if it has.
+    Unknown(Option<BTreeSet<String>>),
 }
 
 impl RoleSource {
@@ -59,21 +67,25 @@ impl RoleSource {
         })
     }
 
-    /// Returns the user's backend roles. Returns none while the directory is down, so internal users can still sign in.
-    pub(in crate::authentication) async fn roles(&self, user: &User, cache_time: Duration) -> BTreeSet<String> {
+    /// Returns the user's backend roles.
+    pub(in crate::authentication) async fn roles(&self, user: &User, cache_time: Duration) -> DirectoryRoles {
         let key = (user.name.clone(), user.attributes.get(DN_ATTRIBUTE).cloned());
         if self.skipped_users.matches(&key.0) || key.1.as_ref().is_some_and(|dn| self.skipped_users.matches(dn)) {
-            return BTreeSet::new();
+            return DirectoryRoles::Known(BTreeSet::new());
         }
-        let cached = self.cache.lock().get(&key).filter(|(_, until)| clock::now() < *until).map(|(roles, _)| roles.clone());
-        if let Some(roles) = cached {
-            return roles;
-        }
+        let cached = self.cache.lock().get(&key).cloned();
+        let last = match cached {
+            Some((roles, until)) if clock::now() < until => return roles,
+            Some((DirectoryRoles::Known(roles), _)) => Some(roles),
+            Some((DirectoryRoles::Unknown(last), _)) => last,
+            None => None,
+        };
+
         let (roles, time) = match self.directory.server.session(|session| Box::pin(self.look_up(session, user))).await {
-            Ok(roles) => (roles, cache_time),
+            Ok(roles) => (DirectoryRoles::Known(roles), cache_time),
             Err(error) => {
                 log::warn!(%error, user = %user.name, "roles could not be read from LDAP");
-                (BTreeSet::new(), RETRY_PAUSE)
+                (DirectoryRoles::Unknown(last), RETRY_PAUSE)
             }
         };
         self.cache.lock().put(key, (roles.clone(), clock::now() + time));
