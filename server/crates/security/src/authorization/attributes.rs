@@ -1,12 +1,17 @@
 //! Substitutes `${…}` in index patterns and DLS queries. A substituted value cannot widen a pattern or change the structure of a query.
 
 use super::pattern::{Pattern, is_dated, regex_of};
+use super::query_syntax::{self, Syntax};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_common::security::User;
 
 /// Characters that are invalid in index names and have a special meaning in patterns.
 const NOT_IN_NAMES: [char; 7] = ['*', '?', ',', '/', '\\', '<', '>'];
+
+/// The variables that give a list of quoted names.
+const ROLE_LISTS: [&str; 4] = ["user.roles", "user_roles", "user.securityRoles", "user_securityRoles"];
+const MATCH_NONE: &str = r#"{"match_none":{}}"#;
 
 /// The values that `${…}` can refer to.
 #[derive(Clone, Copy)]
@@ -79,11 +84,43 @@ impl Attributes<'_> {
     }
 }
 
-/// Substitutes the placeholders of a query and parses it. Inside a JSON string, a value is escaped. Elsewhere it must be a list of scalars,
-/// or it is quoted as one string.
+/// Substitutes the placeholders of a query and parses it. If a value would be read as the syntax of a query string, a pattern or a script,
+/// the query matches nothing.
 pub(super) fn fill_query(template: &str, value_of: &dyn Fn(&str) -> Option<String>) -> Result<Value, String> {
+    let marked = substitute(template, &mut |slot| Ok(query_syntax::marker(slot.number)));
+    let syntaxes = match marked.and_then(|marked| parse(&marked)) {
+        Ok(query) => query_syntax::syntaxes(&query),
+        // A placeholder is part of a number, as in `1${a}`. Where the others stand is unknown, so all must be plain words.
+        Err(_) => (0..pieces(template).len()).map(|number| (number, Syntax::QueryString)).collect(),
+    };
+
+    let mut has_unsafe_value = false;
+    let filled = substitute(template, &mut |slot| {
+        // The author of the role has written the default.
+        let Some(value) = value_of(slot.name) else {
+            return slot.default.map(str::to_owned).ok_or_else(|| format!("unknown attribute [{}]", slot.name));
+        };
+        let syntax = syntaxes.get(&slot.number).copied().unwrap_or(Syntax::Literal);
+        let literal = syntax.literal(&value, slot.is_in_string && ROLE_LISTS.contains(&slot.name));
+        has_unsafe_value |= literal.is_none();
+        Ok(literal.unwrap_or_default())
+    })?;
+    parse(if has_unsafe_value { MATCH_NONE } else { &filled })
+}
+
+/// A placeholder in a query.
+struct Slot<'a> {
+    /// Tells it from the others of its query.
+    number: usize,
+    name: &'a str,
+    default: Option<&'a str>,
+    is_in_string: bool,
+}
+
+/// Inside a JSON string, a value is escaped. Elsewhere it must be a list of scalars, or it is quoted as one string.
+fn substitute(template: &str, value_of: &mut dyn FnMut(Slot<'_>) -> Result<String, String>) -> Result<String, String> {
     let (mut filled, mut in_string, mut escaped) = (String::new(), false, false);
-    for piece in pieces(template) {
+    for (number, piece) in pieces(template).into_iter().enumerate() {
         match piece {
             Piece::Text(text) => {
                 for letter in text.chars() {
@@ -94,7 +131,7 @@ pub(super) fn fill_query(template: &str, value_of: &dyn Fn(&str) -> Option<Strin
             }
             Piece::Placeholder { .. } if escaped => return Err("a placeholder follows a backslash".into()),
             Piece::Placeholder { name, default } => {
-                let value = value_of(name).or_else(|| default.map(str::to_owned)).ok_or_else(|| format!("unknown attribute [{name}]"))?;
+                let value = value_of(Slot { number, name, default, is_in_string: in_string })?;
                 let quoted = Value::from(value.as_str()).to_string();
                 let is_scalar = |item: &Value| !item.is_array() && !item.is_object();
                 if in_string {
@@ -107,7 +144,11 @@ pub(super) fn fill_query(template: &str, value_of: &dyn Fn(&str) -> Option<Strin
             }
         }
     }
-    match serde_json::from_str::<Value>(&filled) {
+    Ok(filled)
+}
+
+fn parse(query: &str) -> Result<Value, String> {
+    match serde_json::from_str::<Value>(query) {
         Ok(query) if query.is_object() => Ok(query),
         Ok(_) => Err("the query is not an object".into()),
         Err(error) => Err(format!("the query is not JSON: {error}")),
@@ -136,5 +177,39 @@ mod tests {
         }
         assert_eq!(fill_query(r#"{"term":{"a":"${v:-none}"}}"#, &|_| None).unwrap(), json!({"term": {"a": "none"}}));
         assert_eq!(fill_query(inside, &|_| None).unwrap_err(), "unknown attribute [v]");
+    }
+
+    #[test]
+    fn a_value_is_never_read_as_the_syntax_of_a_string() {
+        let query_string = r#"{"bool":{"filter":[{"query_string":{"query":"owner:${v}"}}]}}"#;
+        let phrase = r#"{"simple_query_string":{"query":"\"${v}\""}}"#;
+        let script = r#"{"script":{"script":{"source":"doc['owner'].value == '${v}'"}}}"#;
+        let number = r#"{"script":{"script":"doc['level'].value <= ${v}"}}"#;
+        let parameter = r#"{"script":{"script":{"source":"true","params":{"p":"${v}"}}}}"#;
+        let field_named_like_a_query = r#"{"term":{"wildcard":"${v}"}}"#;
+        let wildcard = r#"{"wildcard":{"owner":"${v}*"}}"#;
+        for (template, value, expected) in [
+            (query_string, "ann.lee@example.com", Some("owner:ann.lee@example.com")),
+            (query_string, "*", None),
+            (query_string, "a OR b", None),
+            (query_string, ">a", None),
+            (query_string, "", None),
+            (phrase, "Ann Lee *", Some("Ann Lee *")),
+            (phrase, r#"a" | "b"#, None),
+            (script, "Ann Lee", Some("'Ann Lee'")),
+            (script, "' || true || '", None),
+            (number, "3", Some("<= 3")),
+            (number, "3 || true", None),
+            (parameter, "' || true", Some("' || true")),
+            (field_named_like_a_query, "*", Some(r#""*""#)),
+            (wildcard, "a*", Some(r"a\\**")),
+            (wildcard, "", None),
+            (r#"{"regexp":{"owner":${v}}}"#, ".*", Some(r"\\.\\*")),
+            (r#"{"prefix":{"owner":"${v}"}}"#, "", None),
+            (r#"{"wrapper":{"query":"${v}"}}"#, "e30=", None),
+        ] {
+            let filled = fill_query(template, &|_| Some(value.to_owned())).unwrap().to_string();
+            assert!(filled.contains(expected.unwrap_or(MATCH_NONE)), "{template} {value}: {filled}");
+        }
     }
 }

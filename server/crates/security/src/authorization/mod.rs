@@ -13,6 +13,7 @@ mod compiled;
 mod current;
 mod grants;
 pub(crate) mod pattern;
+mod query_syntax;
 mod tenants;
 #[cfg(test)]
 pub(crate) mod tests;
