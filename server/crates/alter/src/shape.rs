@@ -159,21 +159,11 @@ pub(crate) fn changes_matching(old: &IndexMetadata, new: &CreateIndex) -> bool {
         || changed_keys(&old.settings, &new.settings).iter().any(|key| MATCHING_SETTINGS.iter().any(|prefix| key.starts_with(prefix)))
 }
 
-/// Whether a role or a token may have a document rule, a field rule or a mask on an index.
+/// Whether a role may have a document rule, a field rule or a mask on an index.
 pub(crate) fn has_access_rules(state: &ClusterState, index: &IndexMetadata) -> bool {
     let Some(security) = &state.security else { return false };
     let names: Vec<&str> = index.aliases.keys().chain([&index.name]).map(String::as_str).chain(index.backed_stream()).collect();
-    // From a regular expression, a `?` or an attribute of the user on, a pattern is taken to match anything.
-    let may_match = |text: &String| {
-        let wildcard = text.find(['/', '?', '$', '<']).map_or_else(|| text.clone(), |at| format!("{}*", &text[..at]));
-        names.iter().any(|name| pattern::matches(&wildcard, name))
-    };
-    let roles = security.roles.values().chain(security.api_tokens.values().map(|token| &token.permissions));
-    roles.flat_map(|role| &role.index_permissions).any(|entry| {
-        let has_rule =
-            entry.dls.as_ref().is_some_and(|query| !query.is_empty()) || !entry.fls.is_empty() || !entry.masked_fields.is_empty();
-        has_rule && entry.index_patterns.iter().any(may_match)
-    })
+    security.may_restrict(&names) || state.may_inherit_rules(index)
 }
 
 #[cfg(test)]

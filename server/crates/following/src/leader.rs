@@ -51,7 +51,7 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
         return describe_index(services, aliased).await;
     }
     let index = state.index(&request.index)?;
-    index.check_follower_level(request.feature_level)?;
+    state.check_follower_level(index, request.feature_level)?;
     describe_index(services, index).await
 }
 

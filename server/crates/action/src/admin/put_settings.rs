@@ -9,11 +9,12 @@ use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
-    NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, scope_of, warnings,
+    NUMBER_OF_REPLICAS, READ_CONSISTENCY, RULES_OF, SYNCHRONOUS_FOLLOWERS, scope_of, warnings,
 };
 use tandem_common::settings::{SettingScope, SettingValue};
-use tandem_common::{Context, Error, Result, Settings, pattern};
+use tandem_common::{Context, Error, Result, Settings, feature_level, pattern};
 use tandem_mapping::{Mapping, MappingRules};
+use tandem_security::access;
 use tandem_state::command::{Command, UpdateIndexSettings};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, IndexState, settings};
@@ -59,6 +60,13 @@ pub fn check(
     let open = (!names.is_empty()).then(|| format!("[{}]", names.join(", ")));
     let first = found.first().map_or("index", |index| index.name.as_str());
     settings::check_update(&changes, open.as_deref(), first)?;
+    if changes_inherited_rules(&changes, &found) {
+        if !access::is_unlimited(&services.access, context) {
+            let detail = format!("only an administrator may change [{RULES_OF}]");
+            return Err(Error::named("security_exception", 403, format!("no permissions for [{}]: {detail}", context.action.0)));
+        }
+        state.require_feature_level(feature_level::INHERITED_RULES, &format!("[{RULES_OF}]"))?;
+    }
     found.iter().try_for_each(|index| settings::check_time_bounds(&changes, Some(&index.settings)))?;
     if changes.iter().any(|(key, _)| [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)) {
         for index in &found {
@@ -81,7 +89,14 @@ pub fn check(
     Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing, release: None })
 }
 
+/// Whether the changes give an index other sources of document and field rules. Tools send back the settings that they have read.
+fn changes_inherited_rules(changes: &Settings, indices: &[Arc<IndexMetadata>]) -> bool {
+    let Some(value) = changes.get(RULES_OF.key) else { return false };
+    indices.iter().any(|index| index.settings.get(RULES_OF.key).unwrap_or(&SettingValue::Null) != value)
+}
+
 /// Replaces each pattern that is set to `null` with the dynamic settings that it matches, and drops the removals of archived settings.
+/// No pattern lifts the rules of a copy.
 fn spell_out_removals(changes: &Settings, indices: &[Arc<IndexMetadata>]) -> Settings {
     let is_archived = |key: &str| key.strip_prefix("index.").is_some_and(|rest| rest.starts_with(settings::ARCHIVED));
     let (removals, others): (Vec<_>, Vec<_>) = changes
@@ -91,7 +106,7 @@ fn spell_out_removals(changes: &Settings, indices: &[Arc<IndexMetadata>]) -> Set
     let removed = present.filter(|key| {
         removals.iter().any(|(wanted, _)| pattern::matches(wanted, key)) && scope_of(key) == Some(SettingScope::IndexDynamic)
     });
-    let removed = removed.map(|key| (key.to_owned(), SettingValue::Null));
+    let removed = removed.filter(|key| *key != RULES_OF.key).map(|key| (key.to_owned(), SettingValue::Null));
     removed.chain(others.into_iter().map(|(key, value)| (key.to_owned(), value.clone()))).collect()
 }
 
@@ -109,7 +124,7 @@ pub async fn commit(services: &Services, context: &Context, update: UpdateIndexS
     // Some changes must reach every node before the next request. Primaries check the write blocks too, so they must know that one was
     // lifted. Likewise, every node must know that it now has to wait for followers.
     let is_for_all_nodes = update.changes.has_below("index.blocks")
-        || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
+        || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key, RULES_OF.key].contains(&key));
     if is_for_all_nodes {
         return publish(services, context, Command::UpdateIndexSettings(update)).await;
     }

@@ -10,13 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::catalogue::{
     BLOCKS_METADATA, BLOCKS_READ_ONLY, INDEX_KNN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, RESIZE_SOURCE_NAME,
-    RESIZE_SOURCE_UUID, ROUTING_PARTITION_SIZE, scope_of, warnings,
+    RESIZE_SOURCE_UUID, ROUTING_PARTITION_SIZE, RULES_OF, scope_of, warnings,
 };
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SettingScope, Settings, json, units};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_security::access;
 use tandem_state::command::Command;
 use tandem_state::command::streams::{Resize, StreamCommand};
+use tandem_state::security::CopySource;
 use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, index_names, resolve, settings};
 
 const RESIZE: &str = "indices:admin/resize";
@@ -81,6 +82,7 @@ impl ResizeRequest {
             (own.has_below("index.sort"), "can't override index sort when resizing an index"),
             (own.get(ROUTING_PARTITION_SIZE.key).is_some(), "cannot provide a routing partition size value when resizing an index"),
             (own.get(INDEX_KNN.key).is_some(), "can't override index.knn when resizing an index"),
+            (own.get(RULES_OF.key).is_some(), "can't override index.plugins.security.rules_of when resizing an index"),
             (self.kind == ResizeKind::Split && !has_shards, "index.number_of_shards is required for split operations"),
             (bytes.is_some() && !is_shrink, "Unsupported parameter [max_shard_size]"),
             (bytes.is_some() && is_shrink && has_shards, "Cannot set max_shard_size and index.number_of_shards at the same time!"),
@@ -174,6 +176,7 @@ pub async fn execute(services: &Services, context: &Context, request: ResizeRequ
     create_index::complete(&mut settings, &request.target, &uuid);
     let origin = IndexOrigin::Resize { index: source.name.clone(), uuid: source.uuid.clone() };
     let (mapping, aliases) = (Mapping::clone(&source.mapping), new.own_aliases()?);
+    CopySource::new(&state, &source.name, []).pass_rules_on(&state, &request.target, aliases.keys(), &mut settings);
     let index = create_index::new_index(request.target.clone(), uuid.clone(), settings, mapping, aliases, origin);
     let wanted = create_index::parse_active_shards(&state, &index, request.wait_for_active_shards.as_deref())?;
     context.warnings.extend(warnings(&own));

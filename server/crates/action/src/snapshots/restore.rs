@@ -92,9 +92,15 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     for (name, selected) in &targets {
         let record: IndexRecord = repository.require(&manifest.indices[&selected.name].record).await?;
         let aliases = record.aliases.clone();
-        let index = plan.index(name, selected, record)?;
+        let mut index = plan.index(name, selected, record)?;
+        let is_in_place = *name == selected.name && state.indices.contains_key(name);
+        if !is_in_place {
+            restrictions::keep(&state, &selected.name, aliases.keys(), &mut index);
+        } else if request.include_aliases {
+            restrictions::keep(&state, name, [], &mut index);
+        }
         // An index that is restored in place keeps its present aliases.
-        if *name != selected.name || !state.indices.contains_key(name) {
+        if !is_in_place {
             compared.push((Arc::new(IndexMetadata { name: selected.name.clone(), aliases, ..index.clone() }), index.clone()));
         }
         // The shards must open. A field that the index kept without indexing it does not make its backup useless.

@@ -4,7 +4,7 @@ use super::restore::RestoreRequest;
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_UUID, INDEX_VERSION_CREATED, LEADER_INDEX, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
-    NUMBER_OF_SHARDS, VERIFIED_BEFORE_CLOSE, find,
+    NUMBER_OF_SHARDS, RULES_OF, VERIFIED_BEFORE_CLOSE, find,
 };
 use tandem_common::{Error, Result, SettingScope, Settings, pattern};
 use tandem_script::renaming::Renaming;
@@ -73,10 +73,10 @@ pub fn settings_of(mut settings: Settings, request: &RestoreRequest, refusal: &d
     Ok(settings)
 }
 
-/// Whether a setting is part of the identity of an index, or of how its files are laid out.
+/// Whether a setting is part of the identity of an index, of how its files are laid out, or of who may read it.
 fn is_fixed(key: &str) -> bool {
     let identity = [NUMBER_OF_SHARDS.key, NUMBER_OF_ROUTING_SHARDS.key, INDEX_UUID.key, CREATION_DATE.key, INDEX_VERSION_CREATED.key];
-    identity.contains(&key) || find(key).is_some_and(|setting| setting.scope == SettingScope::IndexFinal)
+    identity.contains(&key) || key == RULES_OF.key || find(key).is_some_and(|setting| setting.scope == SettingScope::IndexFinal)
 }
 
 impl Selected {

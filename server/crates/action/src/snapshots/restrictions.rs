@@ -1,4 +1,5 @@
-//! Tells who sees more of a restored index than of its original. Document rules, field rules and masks go by names and aliases.
+//! Keeps a restored index under the document rules, field rules and masks of its original, which go by names and aliases. Tells who sees
+//! more of it all the same.
 
 use crate::Services;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,13 +8,21 @@ use tandem_common::security::{INTERNAL_ATTRIBUTES, User, UserKind};
 use tandem_common::{Context, Result, Settings, blocking, pattern};
 use tandem_security::access;
 use tandem_security::authorization::{Authorizer, Grants};
-use tandem_state::security::{InternalUser, Role};
+use tandem_state::security::{CopySource, InternalUser, Role};
 use tandem_state::{ClusterState, IndexMetadata};
 
 const READS: [&str; 2] = ["indices:data/read/search", "indices:data/read/get"];
 
+const KEEPS_RULES: &str = "will stay under the document rules, field rules or masks of these roles, until an administrator resets [index.plugins.security.rules_of]";
+
 /// An index as a backup has it, and as it is restored.
 pub type RestoredIndex = (Arc<IndexMetadata>, IndexMetadata);
+
+/// Keeps `copy` under the rules of the index that a backup has under this name, with these aliases.
+pub fn keep<'a>(state: &'a ClusterState, original: &str, aliases: impl IntoIterator<Item = &'a String>, copy: &mut IndexMetadata) {
+    let source = CopySource::new(state, original, aliases);
+    source.pass_rules_on(state, &copy.name, copy.aliases.keys(), Arc::make_mut(&mut copy.settings));
+}
 
 /// Returns the warnings for the indices that get another name or lose an alias. A list has at most `listed_max` names. Only an
 /// administrator gets those of users and roles.
@@ -48,6 +57,9 @@ fn compare(state: &ClusterState, settings: &Settings, renamed: &[RestoredIndex])
     let Some(document) = &state.security else { return Effects::new() };
     // The present aliases of the original count too.
     let lifts_rules = |grants: &Grants, original: &IndexMetadata, copy: &IndexMetadata| {
+        if !copy.copy_sources().is_empty() {
+            return false;
+        }
         let after = grants.restrictions(state, copy).ok();
         let live = state.indices.get(&original.name).map(|live| &**live);
         let mut before = [original].into_iter().chain(live).map(|index| grants.restrictions(state, index).ok());
@@ -72,6 +84,10 @@ fn compare(state: &ClusterState, settings: &Settings, renamed: &[RestoredIndex])
         for (original, copy) in renamed {
             if lifts_rules(&grants, original, copy) {
                 note("will not be under the document rules, field rules or masks of these roles", copy, name);
+            } else if !copy.copy_sources().is_empty() {
+                if grants.restrictions(state, copy).is_ok_and(|rules| rules.is_some()) {
+                    note(KEEPS_RULES, copy, name);
+                }
             } else if has_personal_rule(role, original) {
                 note("may escape the rules of these roles, whose index patterns depend on the user", copy, name);
             }
@@ -104,11 +120,7 @@ fn has_personal_rule(role: &Role, index: &IndexMetadata) -> bool {
         // Regular expressions and date math are not wildcards.
         start.starts_with(['/', '<']) || names.any(|name| pattern::matches(&wildcard, name))
     };
-    role.index_permissions.iter().any(|entry| {
-        let restricts =
-            entry.dls.as_ref().is_some_and(|query| !query.is_empty()) || !entry.fls.is_empty() || !entry.masked_fields.is_empty();
-        restricts && entry.index_patterns.iter().any(may_match)
-    })
+    role.index_permissions.iter().any(|entry| entry.restricts() && entry.index_patterns.iter().any(may_match))
 }
 
 fn signed_in(name: &str, user: &InternalUser) -> User {

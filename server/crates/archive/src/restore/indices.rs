@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tandem_action::admin::create_index::check_version;
 use tandem_action::snapshots::restore::RestoreRequest as SnapshotRequest;
 use tandem_action::snapshots::restore_plan::settings_of;
+use tandem_action::snapshots::restrictions;
 use tandem_common::settings::catalogue::{INDEX_UUID, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::units::iso_time;
 use tandem_common::{HistoryId, IndexUuid, Result};
@@ -92,6 +93,9 @@ impl Selection<'_> {
             }
         }
         self.spare_write_indices(&mut found.restored);
+        for Restored { index, archived, .. } in &mut found.restored {
+            restrictions::keep(state, &archived.name, archived.aliases.keys(), index);
+        }
         Ok(found)
     }
 

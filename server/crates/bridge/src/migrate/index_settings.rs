@@ -15,7 +15,7 @@ use tandem_state::push::Push;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The beginnings of the keys that are about this cluster, its nodes or its policies.
-const OWN: [&str; 11] = [
+const OWN: [&str; 12] = [
     "index.version.",
     "index.creation_date",
     "index.resize.",
@@ -23,6 +23,7 @@ const OWN: [&str; 11] = [
     "index.replication.",
     "index.routing.allocation.",
     "index.plugins.replication.",
+    "index.plugins.security.",
     "index.plugins.index_state_management.policy_id",
     "index.plugins.index_state_management.auto_manage",
     "index.opendistro.index_state_management.policy_id",

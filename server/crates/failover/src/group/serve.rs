@@ -178,7 +178,7 @@ impl<'a> Asked<'a> {
             self.require_lead(services, &taken.state, &indices)?;
             response.at_millis = taken.at_millis;
             for index in self.indices(&taken.state)? {
-                response.indices.push(self.entry(index, &taken.seq_nos(index)?, None)?);
+                response.indices.push(self.entry(&taken.state, index, &taken.seq_nos(index)?, None)?);
             }
             taken.state
         };
@@ -212,11 +212,11 @@ impl<'a> Asked<'a> {
         for index in self.indices(state)? {
             match state.replications.get(&index.name).and_then(|entry| point.indices.get(&entry.leader_uuid)) {
                 Some(position) => {
-                    response.indices.push(self.entry(index, &position.checkpoints, Some(position.write_aliases.as_slice()))?)
+                    response.indices.push(self.entry(state, index, &position.checkpoints, Some(position.write_aliases.as_slice()))?)
                 }
                 // The index was deleted upstream but is kept here, so it is reported like a closed index.
                 None if self.known.get(index.uuid.as_str()).is_some_and(|(versions, _)| versions.settings > 0) => {
-                    response.indices.push(self.entry(index, &[], None)?);
+                    response.indices.push(self.entry(state, index, &[], None)?);
                 }
                 None => {}
             }
@@ -224,11 +224,17 @@ impl<'a> Asked<'a> {
         Ok(())
     }
 
-    fn entry(&self, index: &IndexMetadata, seq_nos: &[SeqNo], write_aliases: Option<&[String]>) -> Result<wire::MomentIndex> {
+    fn entry(
+        &self,
+        state: &ClusterState,
+        index: &IndexMetadata,
+        seq_nos: &[SeqNo],
+        write_aliases: Option<&[String]>,
+    ) -> Result<wire::MomentIndex> {
         let is_known = self.known.get(index.uuid.as_str()) == Some(&(index.versions(), index.mapping.version));
         let has_metadata = self.with_metadata && !is_known;
         if has_metadata {
-            index.check_follower_level(self.feature_level)?;
+            state.check_follower_level(index, self.feature_level)?;
         }
         Ok(wire::MomentIndex {
             uuid: index.uuid.to_string(),

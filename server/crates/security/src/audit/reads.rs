@@ -38,12 +38,16 @@ fn watched_patterns(state: &ClusterState) -> impl Iterator<Item = &str> {
     })
 }
 
-/// A pattern reaches an index by its name, its data stream or an alias, and the branch of a drill by those of its source.
+/// A pattern reaches an index by its name, its data stream or an alias, and a copy or the branch of a drill by those of its source.
 fn is_watched(state: &ClusterState, name: &str) -> bool {
     let index = state.indices.get(name);
     let prefix = index.and_then(|index| index.branch_prefix());
     let aliases = index.into_iter().flat_map(|index| index.aliases.keys()).map(String::as_str);
     let stream = split_backing_name(name).map(|(stream, _)| stream);
     let is_named = |name: &str| watched_patterns(state).any(|watched| pattern::matches(watched, name));
+    let sources = index.map(|index| index.copy_sources()).unwrap_or_default();
+    if sources.iter().any(|source| source.names(state).any(is_named)) {
+        return true;
+    }
     aliases.chain(stream).chain([name]).any(|name| is_named(name) || prefix.is_some_and(|prefix| is_named(&unprefixed(prefix, name))))
 }

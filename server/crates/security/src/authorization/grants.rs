@@ -5,10 +5,11 @@ use super::tenants::Tenants;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::security::{DlsQuery, Restrictions};
-use tandem_common::{Error, Result, log};
+use tandem_common::settings::catalogue::RULES_OF;
+use tandem_common::{Error, Result, log, pattern};
 use tandem_state::index_names::write_index;
 use tandem_state::rehearsals::{DEFAULT_PREFIX, is_under, unprefixed};
-use tandem_state::security::IndexPermission;
+use tandem_state::security::{CopySource, IndexPermission};
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::streams::split_backing_name;
 use tandem_state::{ClusterState, IndexMetadata};
@@ -88,6 +89,11 @@ impl Grant {
             || index.aliases.keys().any(|alias| self.indices.matches(&unprefixed(prefix, alias)))
             || state.indices.get(&source).is_some_and(|real| self.reaches(real))
     }
+
+    /// Whether it reaches an index that another was restored or resized from.
+    fn reaches_copied(&self, state: &ClusterState, source: &CopySource) -> bool {
+        source.names(state).any(|name| self.indices.matches(name))
+    }
 }
 
 impl Grants {
@@ -147,8 +153,15 @@ impl Grants {
             (is_meant || self.covers(action, &source)) && !self.may_restrict(&source)
         };
         let prefixes = state.rehearsals.prefixes().chain([DEFAULT_PREFIX]);
+        let is_restricted_copy = |index: &Arc<IndexMetadata>| {
+            let mut names = index.aliases.keys().chain([&index.name]).map(String::as_str).chain(index.backed_stream());
+            index.settings.get(RULES_OF.key).is_some()
+                && names.any(|name| pattern::matches(wildcard, name))
+                && self.restricts(state, &index.name)
+        };
         self.covers(action, wildcard)
             && !self.may_restrict(wildcard)
+            && !state.indices.values().any(is_restricted_copy)
             && prefixes.filter(|prefix| is_under(prefix, wildcard)).all(has_branch)
     }
 
@@ -262,10 +275,10 @@ impl Grants {
 
     /// Merges the document and field rules of all roles that match an index, regardless of their actions. `None` if there are none.
     ///
-    /// A branch is under the rules of its source, which no role on its own names widens or lifts.
+    /// A branch or another copy is under the rules of its source, which no role on its own names widens or lifts.
     ///
     /// # Errors
-    /// A rule names an attribute that the user lacks. A branch and its source have different rules, which cannot be intersected.
+    /// A rule names an attribute that the user lacks. A copy and its source have different rules, which cannot be intersected.
     pub fn restrictions(&self, state: &ClusterState, index: &IndexMetadata) -> Result<Option<Restrictions>> {
         if !self.entries.iter().any(Grant::restricts) || self.tenants.as_ref().is_some_and(|tenants| tenants.is_selected(&index.name)) {
             return Ok(None);
@@ -274,16 +287,37 @@ impl Grants {
         if let Some(name) = self.entries.iter().filter(|entry| entry.restricts()).find_map(|entry| entry.lacking.as_ref()) {
             return Err(self.unevaluated(&format!("unknown attribute [{name}]")));
         }
-        let own = self.merge(&|entry| entry.reaches(index))?;
-        let Some(prefix) = index.branch_prefix() else { return Ok(own) };
-        let reaches_source = |entry: &Grant| entry.reaches_source(state, prefix, index);
-        let Some(inherited) = self.merge(&reaches_source)? else { return Ok(own) };
-        let has_own_rule = self.entries.iter().any(|entry| entry.restricts() && entry.reaches(index) && !reaches_source(entry));
-        if has_own_rule && own.is_some_and(|own| own != inherited) {
-            let reason = format!("the branch [{}] has other document or field rules than its source for {}", index.name, self.holder);
-            return Err(Error::named("security_exception", 403, reason));
+        let reaches_index = |entry: &Grant| entry.reaches(index);
+        let mut rules = self.merge(&reaches_index)?;
+        let mut applied: Vec<&Grant> = self.entries.iter().filter(|entry| entry.restricts() && reaches_index(entry)).collect();
+
+        // Returns false if the rules of a source contradict those that were found so far.
+        let mut inherit = |reaches_source: &dyn Fn(&Grant) -> bool| -> Result<bool> {
+            let Some(inherited) = self.merge(reaches_source)? else { return Ok(true) };
+            let has_other_rule = applied.iter().any(|entry| !reaches_source(entry));
+            if has_other_rule && rules.as_ref().is_some_and(|rules| *rules != inherited) {
+                return Ok(false);
+            }
+            applied.extend(self.entries.iter().filter(|entry| entry.restricts() && reaches_source(entry)));
+            rules = Some(inherited);
+            Ok(true)
+        };
+        let conflict = |kind: &str, advice: &str| {
+            let reason =
+                format!("the {kind} [{}] has other document or field rules than its source for {}{advice}", index.name, self.holder);
+            Error::named("security_exception", 403, reason)
+        };
+        if let Some(prefix) = index.branch_prefix()
+            && !inherit(&|entry| entry.reaches_source(state, prefix, index))?
+        {
+            return Err(conflict("branch", ""));
         }
-        Ok(Some(inherited))
+        for source in index.copy_sources() {
+            if !inherit(&|entry| entry.reaches_copied(state, &source))? {
+                return Err(conflict("copy", &format!("; an administrator lifts those of the source by resetting [{RULES_OF}]")));
+            }
+        }
+        Ok(rules)
     }
 
     /// Merges the rules of the entries that apply.

@@ -2,6 +2,7 @@
 
 use super::{DeleteIndex, Facts, SetIndexState, StopReplication, leader_metadata, synchronous};
 use crate::retired::{RETIRED_PREFIX, Retired, RetiredReason};
+use crate::security::CopySource;
 use crate::streams::split_backing_name;
 use crate::{ClusterState, IndexMetadata, IndexState, index_names};
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,7 @@ impl RestoreRetired {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.refuse_followed_stream(&self.name, state.retired.get(&self.uuid).and_then(|retired| retired.leader.as_ref()))?;
         let aliases = state.retired.get(&self.uuid).filter(|_| self.with_aliases).map(|retired| retired.aliases.clone());
+        let source = state.retired.get(&self.uuid).map(|retired| CopySource::new(state, &retired.index, retired.aliases.keys()));
         reinstate(state, facts, &self.uuid, &self.name, false)?;
         for (name, mut alias) in aliases.into_iter().flatten() {
             if state.indices.contains_key(&name) || state.data_streams.contains_key(&name) {
@@ -42,6 +44,14 @@ impl RestoreRetired {
                 index.aliases.insert(name, alias);
                 index.aliases_version += 1;
             }
+        }
+
+        if let Some(source) = source
+            && let Some(index) = state.indices.get(&self.name)
+        {
+            let mut restored = IndexMetadata::clone(index);
+            source.pass_rules_on(state, &restored.name, restored.aliases.keys(), Arc::make_mut(&mut restored.settings));
+            state.indices.insert(self.name.clone(), Arc::new(restored));
         }
         Ok(())
     }

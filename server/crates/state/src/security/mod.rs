@@ -1,10 +1,12 @@
 //! The security document: users, roles, role mappings, action groups and the sign-in configuration.
 
 mod change;
+mod copies;
 mod former_users;
 pub mod tenancy;
 
 pub use change::Change;
+pub use copies::CopySource;
 pub use former_users::{FormerUser, Leftovers};
 
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,9 @@
-//! Node settings that control how roles are evaluated.
+//! Settings that control how roles are evaluated.
 
 use crate::settings::Definition;
 use crate::settings::SettingKind::{Bool, List, OneOf, Text};
 
-pub(super) const LISTS: &[&[Definition]] = &[ROLES];
+pub(super) const LISTS: &[&[Definition]] = &[ROLES, COPIES];
 
 settings! {
     ROLES in Node;
@@ -25,4 +25,11 @@ settings! {
     DLS_WRITE_BLOCKED: bool = "plugins.security.dls.write_blocked", "false", Bool;
     /// Document-level security has only one mode, which also supports queries with lookups.
     DLS_MODE: String = "plugins.security.dls.mode", "adaptive", Text, NoEffect;
+}
+
+settings! {
+    COPIES in IndexDynamic;
+    /// The indices that this one is a copy of, each as its name and its aliases with `|` between them. Their document and field rules and
+    /// audit watches apply to it. A restore or resize sets it, and an administrator resets it to lift them.
+    RULES_OF: Vec<String> = "index.plugins.security.rules_of", "", List;
 }

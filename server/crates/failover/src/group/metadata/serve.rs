@@ -162,7 +162,7 @@ fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest,
     let is_known = request.known.get(index.uuid.as_str()) == Some(&digest);
     if !is_known {
         // A group takes its metadata as a whole, so the index cannot be left out.
-        index.check_follower_level(request.feature_level)?;
+        state.check_follower_level(index, request.feature_level)?;
     }
 
     let upstream = state.replications.get(&index.name).filter(|entry| entry.follows(index));
