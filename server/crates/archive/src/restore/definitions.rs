@@ -76,7 +76,8 @@ impl Selection<'_> {
     #[tandem_common::boxed]
     pub(super) async fn all_definitions(&mut self) -> Result<Changes> {
         let catalogue = self.catalogue(self.mark).await?;
-        let secrets = if self.request.without_key { Secrets::default() } else { self.secrets(&catalogue)? };
+        let mut secrets = if self.request.without_key { Secrets::default() } else { self.secrets(&catalogue)? };
+        self.disable_revoked_access(&mut secrets.definitions).await;
         let (here, mut found) = (Definitions::of_cluster(self.state), Changes::default());
         let archived = Definitions::clone(&catalogue.definitions).with_kinds_of(secrets.definitions);
         for Difference { kind, name, mismatch } in archived.differences(&here) {

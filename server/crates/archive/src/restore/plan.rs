@@ -106,7 +106,7 @@ async fn make_from(
     }
 
     selection.add_analysis_files(&restored, &mut changes).await?;
-    selection.warn_of_revoked_access(&changes).await;
+    selection.warn_of_revoked_access(&changes);
     if !request.is_whole() {
         let compared = restored.iter().map(|one| (Arc::clone(&one.archived), one.index.clone())).collect();
         selection.warnings.extend(restrictions::lifted(services, context, compared, usize::MAX).await?);

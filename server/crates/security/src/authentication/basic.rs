@@ -237,7 +237,7 @@ impl Authenticator {
         let work = move || {
             let is_right = passwords::verify_at_constant_cost(&password, hash.as_deref(), &decoys);
             let Some(hash) = hash.filter(|_| is_right) else { return Vec::new() };
-            let new = if passwords::needs_rehash(&password, &hash) { passwords::hash(&password).ok() } else { None };
+            let new = if passwords::needs_rehash(&password, &hash) { passwords::rehash(&password, &hash).ok() } else { None };
             std::iter::once(hash).chain(new).collect::<Vec<String>>()
         };
         self.passwords.throttle.hash(turn, work).await.ok_or(Rejection::Busy)

@@ -2,7 +2,7 @@
 
 use argon2::{Argon2, Params, PasswordHash, PasswordHasher as _, PasswordVerifier};
 use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::rng;
 use tandem_common::settings::catalogue::{RESTAPI_PASSWORD_MESSAGE, RESTAPI_PASSWORD_MIN_LENGTH, RESTAPI_PASSWORD_REGEX};
@@ -10,6 +10,7 @@ use tandem_common::{Error, Result, Settings};
 
 /// The file, in the data directory, with the new hash of `admin`. The node removes it when the cluster has that hash.
 pub const RESET_FILE: &str = "security/reset-admin";
+const SALT_BYTES: usize = 16;
 /// OpenSearch's limit.
 const CHARS_MAX: usize = 100;
 /// From this length on, a password needs no mix of letters, digits and symbols.
@@ -32,9 +33,29 @@ const COMMON: &str = "admin administrator root user test guest default password 
 /// # Errors
 /// There is no memory for it.
 pub fn hash(password: &str) -> Result<String> {
-    let mut salt = [0; 16];
+    let mut salt = [0; SALT_BYTES];
     rng::fill(&mut salt);
-    let hashed = Argon2::default().hash_password_with_salt(password.as_bytes(), &salt);
+    hash_with_salt(password, &salt)
+}
+
+/// Returns the argon2id hash that replaces the bcrypt hash `old` of the same password. Its salt is derived from `old`, which has a random one
+/// itself, so that [`is_same_password`] can tell this from a change of the password.
+pub(super) fn rehash(password: &str, old: &str) -> Result<String> {
+    hash_with_salt(password, &salt_after(old))
+}
+
+/// Whether the hash `later` is `earlier`, or has replaced it at a sign-in.
+pub fn is_same_password(earlier: &str, later: &str) -> bool {
+    // The form is `$argon2id$version$parameters$salt$hash`.
+    earlier == later || later.split('$').nth(4) == Some(STANDARD_NO_PAD.encode(salt_after(earlier)).as_str())
+}
+
+fn salt_after(hash: &str) -> Vec<u8> {
+    ring::digest::digest(&ring::digest::SHA256, hash.as_bytes()).as_ref()[..SALT_BYTES].to_vec()
+}
+
+fn hash_with_salt(password: &str, salt: &[u8]) -> Result<String> {
+    let hashed = Argon2::default().hash_password_with_salt(password.as_bytes(), salt);
     hashed.map(|hash: PasswordHash| hash.to_string()).map_err(|error| Error::internal(format!("a password cannot be hashed: {error}")))
 }
 
