@@ -4,16 +4,17 @@
 
 use super::Repository;
 use super::catalog::REQUESTS_MAX;
+use super::cipher::Cipher;
 use super::layout::{self, DAMAGED, IndexRecord, Manifest, ShardRecord, StoredFile};
 use super::store::Head;
-use super::transfer::{FILES_IN_FLIGHT, READ_BYTES};
+use super::transfer::{FILES_IN_FLIGHT, READ_BYTES, stored_length};
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use std::collections::BTreeSet;
 use std::fmt;
-use tandem_common::{Error, Result};
-use tandem_state::snapshots::{FileCount, ShardOutcome};
+use tandem_common::{Error, Result, blocking};
+use tandem_state::snapshots::{FileCount, ShardOutcome, SnapshotHeader};
 
 /// What reading a snapshot has found.
 #[derive(Debug, Default)]
@@ -71,8 +72,8 @@ impl fmt::Display for Fault {
 }
 
 impl Repository {
-    /// Reads every object of a snapshot. A store that cannot be reached is an error, not damage.
-    pub async fn check_integrity(&self, manifest: &Manifest) -> Result<Integrity> {
+    /// Reads every object of a snapshot. A store that cannot be reached is an error, not damage. `cipher` must be that of its key.
+    pub async fn check_integrity(&self, manifest: &Manifest, cipher: Option<&Cipher>) -> Result<Integrity> {
         let (mut found, uuid) = (Integrity::default(), &manifest.header.uuid);
         let global = manifest.header.include_global_state.then(|| layout::global_key(uuid));
         for key in global.into_iter().chain([layout::keys_key(uuid)]) {
@@ -83,7 +84,7 @@ impl Repository {
             for (shard, outcome) in (0u32..).zip(&index.shards) {
                 let ShardOutcome::Done { list, .. } = outcome else { continue };
                 let Some(record) = self.check_record::<ShardRecord>(list, (Some(name), Some(shard)), &mut found).await? else { continue };
-                let checks: Vec<_> = record.files.iter().map(|file| self.fault_of(file)).collect();
+                let checks: Vec<_> = record.files.iter().map(|file| self.fault_of(file, cipher)).collect();
                 let faults: Vec<Option<Fault>> = stream::iter(checks).buffered(FILES_IN_FLIGHT).try_collect().await?;
                 for (file, fault) in record.files.into_iter().zip(faults) {
                     found.checked = FileCount { files: found.checked.files + 1, bytes: found.checked.bytes.saturating_add(file.length) };
@@ -110,17 +111,27 @@ impl Repository {
         Ok(None)
     }
 
-    async fn fault_of(&self, file: &StoredFile) -> Result<Option<Fault>> {
+    async fn fault_of(&self, file: &StoredFile, cipher: Option<&Cipher>) -> Result<Option<Fault>> {
         layout::check_key(&file.key)?;
         let mut hasher = crc32fast::Hasher::new();
         for offset in (0..file.length).step_by(READ_BYTES as usize) {
-            let length = READ_BYTES.min(file.length - offset);
-            match self.store.read(&file.key, offset, length).await {
-                Ok(bytes) if bytes.len() as u64 == length => hasher.update(&bytes),
+            let length = stored_length(cipher, READ_BYTES.min(file.length - offset));
+            let bytes = match self.store.read(&file.key, stored_length(cipher, offset), length).await {
+                Ok(bytes) if bytes.len() as u64 == length => bytes,
                 Ok(_) => return Ok(Some(Fault::CutShort)),
                 Err(error) => {
-                    let fault = self.store.head(&file.key).await.ok().and_then(|head| fault_in(head, file));
+                    let object = file.as_object(cipher.is_some());
+                    let fault = self.store.head(&file.key).await.ok().and_then(|head| fault_in(head, &object));
                     return fault.map(Some).ok_or_else(|| self.failure(error));
+                }
+            };
+            match cipher.cloned() {
+                None => hasher.update(&bytes),
+                Some(cipher) => {
+                    let object = file.clone();
+                    let decrypt = move || Ok(cipher.decrypt_chunks(&object.key, object.length, offset, &bytes).ok());
+                    let Some(plaintext) = blocking::run(decrypt).await? else { return Ok(Some(Fault::Changed(file.name.clone()))) };
+                    hasher.update(&plaintext);
                 }
             }
             self.restore_throttle.admit_in_steps(length, &|_: u64| {}).await;
@@ -138,9 +149,10 @@ impl Repository {
     }
 
     /// Fails unless a clone, which has nowhere to copy them from, may share all files of a shard.
-    pub async fn require_reusable(&self, shard: &ShardRecord) -> Result<()> {
+    pub async fn require_reusable(&self, clone: &SnapshotHeader, shard: &ShardRecord) -> Result<()> {
         let marks = self.damage_marks().await?;
-        let checks: Vec<_> = shard.files.iter().map(|file| self.obstacle_to_reuse(file, &marks)).collect();
+        let objects: Vec<StoredFile> = shard.files.iter().map(|file| file.as_object(clone.key_id.is_some())).collect();
+        let checks: Vec<_> = objects.iter().map(|file| self.obstacle_to_reuse(file, &marks)).collect();
         let obstacles: Vec<Option<Fault>> = stream::iter(checks).buffered(REQUESTS_MAX).try_collect().await?;
         match shard.files.iter().zip(obstacles).find_map(|(file, obstacle)| Some((&file.key, obstacle?))) {
             Some((key, obstacle)) => Err(self.failure(format!("[{key}] cannot be shared: {obstacle}"))),

@@ -6,10 +6,10 @@
 //! tandem/catalog/<uuid>.deleted-<millis>   empty: the snapshot does not exist, whatever else says so
 //! tandem/catalog.list                      the keys above, for readers that cannot list
 //! tandem/data/<uuid>/keys                  every key in data/ that the snapshot needs
-//! tandem/data/<uuid>/global                GlobalState
+//! tandem/data/<uuid>/global                GlobalState, sealed in an encrypted snapshot
 //! tandem/data/<uuid>/index-<n>             IndexRecord
 //! tandem/data/<uuid>/shard-<id>            ShardRecord
-//! tandem/data/<uuid>/file-<id>             the bytes of one file of a shard
+//! tandem/data/<uuid>/file-<id>             the bytes of one file of a shard, encrypted if the header names a key
 //! tandem/damaged/<uuid>.<name>             empty: that object of data/ is damaged and must not be reused
 //! tandem/probes/<millis>-<id>              a verification in progress
 //! tandem/archive/                          the archive, which has a format of its own and which no sweep looks at

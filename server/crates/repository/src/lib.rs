@@ -11,6 +11,7 @@
 mod catalog;
 mod cipher;
 pub mod integrity;
+mod key;
 pub mod layout;
 mod options;
 mod store;
@@ -20,6 +21,7 @@ mod tests;
 mod transfer;
 
 pub use cipher::Cipher;
+pub use key::{Key, Sealed};
 pub use store::AwsSigner;
 pub use transfer::{Download, Progress};
 

@@ -81,9 +81,10 @@ impl Repository {
         uuid: &str,
         commit: &Arc<CommitLease>,
         base: Option<&ShardRecord>,
+        cipher: Option<&Cipher>,
         progress: &Progress,
     ) -> Result<ShardOutcome> {
-        let record = self.store_commit(&layout::data_key(uuid, ""), commit, base, None, progress).await?;
+        let record = self.store_commit(&layout::data_key(uuid, ""), commit, base, cipher, progress).await?;
         // Each attempt uses a new key, because a stale primary may still be copying the same shard.
         let list = layout::data_key(uuid, &format!("shard-{}", random_text_id()));
         self.put(&list, layout::encode(&record)?).await?;
@@ -133,7 +134,7 @@ impl Repository {
     ) -> Result<Option<String>> {
         let same = |stored: &&StoredFile| stored.name == file.name && stored.length == file.length && stored.crc32 == file.crc32;
         let Some(stored) = base.and_then(|base| base.files.iter().find(same)) else { return Ok(None) };
-        let object = StoredFile { length: stored_length(cipher, stored.length), ..stored.clone() };
+        let object = stored.as_object(cipher.is_some());
         let obstacle = self.obstacle_to_reuse(&object, marks).await?;
         Ok(obstacle.is_none().then_some(object.key))
     }
@@ -194,8 +195,16 @@ impl Repository {
     }
 }
 
+impl StoredFile {
+    /// Returns it with the length that its object has.
+    pub(crate) fn as_object(&self, is_encrypted: bool) -> StoredFile {
+        let length = if is_encrypted { Cipher::stored_length(self.length) } else { self.length };
+        StoredFile { length, ..self.clone() }
+    }
+}
+
 /// Returns how many bytes of an object hold the first `length` bytes of its file.
-fn stored_length(cipher: Option<&Cipher>, length: u64) -> u64 {
+pub(crate) fn stored_length(cipher: Option<&Cipher>, length: u64) -> u64 {
     if cipher.is_some() { Cipher::stored_length(length) } else { length }
 }
 

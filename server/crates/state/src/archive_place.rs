@@ -3,6 +3,7 @@
 //! In another place the writer would begin a timeline and report that it runs, while no restore finds the earlier times.
 
 use crate::ClusterState;
+use crate::archive::KeyText;
 use crate::snapshots::RepositoryMetadata;
 use tandem_common::{Error, Result};
 
@@ -18,6 +19,15 @@ pub fn check_change(state: &ClusterState, name: &str, new: &RepositoryMetadata) 
     let present = state.snapshots.repositories.get(name).filter(|_| is_written);
     let Some(key) = present.and_then(|present| fixed_difference(present, new)) else { return Ok(()) };
     Err(Error::illegal_argument(format!("repository [{name}] holds the archive, so its [{key}] cannot change; stop the archive first")))
+}
+
+/// Returns the key of this cluster's archive, if that is encrypted and in the repository `name`, under this name or another.
+pub fn encryption_key<'a>(state: &'a ClusterState, name: &str) -> Option<&'a KeyText> {
+    let config = state.archive.config.as_ref().filter(|config| config.encrypt)?;
+    let archive = state.snapshots.repositories.get(&config.repository)?;
+    let other = state.snapshots.repositories.get(name)?;
+    let is_same_place = archive.kind == other.kind && PLACE_KEYS.iter().all(|key| path_of(archive, key) == path_of(other, key));
+    is_same_place.then_some(&config.key)
 }
 
 /// Returns a setting that differs, and must not.

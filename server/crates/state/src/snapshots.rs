@@ -1,5 +1,7 @@
 //! Snapshot repositories, and the snapshots, restores and deletions in progress. Finished snapshots are only in their repository.
 
+use super::IndexOrigin;
+use super::archive::KeyText;
 use super::archive_restores::{ArchiveRestores, Replay};
 use super::snapshot_policies::{Execution, SnapshotPolicy, Workflow};
 use serde::{Deserialize, Serialize};
@@ -45,6 +47,10 @@ pub struct Snapshots {
     /// The restores from an archive.
     #[serde(skip_serializing_if = "ArchiveRestores::is_empty")]
     pub archive_restores: ArchiveRestores,
+    /// The keys of the encrypted snapshots that indices are restored from, by the id of the restore. A failed shard is tried again after
+    /// its restore has ended. The keys are not with the indices, whose metadata go to repositories and to other clusters.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub restore_keys: BTreeMap<String, KeyText>,
 }
 
 /// The locations, as they were spelled, at which a missing folder must not be made anew.
@@ -78,6 +84,9 @@ pub struct SnapshotHeader {
     pub metadata: Option<Value>,
     /// When it began, in epoch milliseconds.
     pub start_millis: i64,
+    /// The id of the key that its files and its global state are encrypted with. From feature level 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_id: Option<String>,
 }
 
 /// A snapshot or clone in progress.
@@ -95,6 +104,9 @@ pub struct RunningSnapshot {
     pub clone_of: Option<String>,
     /// Why it cannot succeed any more. Once this is set, the snapshot is being removed.
     pub stopped: Option<Stop>,
+    /// The key that it encrypts with, also if the archive gets another meanwhile. A clone needs none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<KeyText>,
 }
 
 /// Why a snapshot ends without a result.
@@ -352,6 +364,23 @@ impl super::ClusterState {
             return Err(Error::illegal_argument(format!("Cannot close indices that are being restored: {names}")));
         }
         self.refuse_snapshotted(indices, "close")
+    }
+
+    /// Forgets the keys of the restores that no index needs any more.
+    pub(crate) fn forget_unused_restore_keys(&mut self) {
+        if self.snapshots.restore_keys.is_empty() {
+            return;
+        }
+        let mut needed = BTreeSet::new();
+        for index in self.indices.values() {
+            if let IndexOrigin::Snapshot(source) = &index.origin
+                && !index.all_shards_have_started()
+            {
+                needed.insert(&source.restore);
+            }
+        }
+        let Snapshots { restores, restore_keys, .. } = Arc::make_mut(&mut self.snapshots);
+        restore_keys.retain(|id, _| needed.contains(id) || restores.contains_key(id));
     }
 
     fn refuse_snapshotted(&self, indices: &[IndexUuid], verb: &str) -> Result<()> {

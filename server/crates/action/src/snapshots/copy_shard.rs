@@ -3,6 +3,7 @@
 //! The job starts from a cluster state that contains the snapshot and names this copy as the primary. So the copy has every write that was
 //! acknowledged before the snapshot was requested, even if it is demoted meanwhile.
 
+use super::encryption;
 use super::jobs::{SnapshotShard, commit, context};
 use crate::Services;
 use std::sync::Arc;
@@ -81,10 +82,11 @@ async fn copy(services: &Services, job: &SnapshotShard, progress: &Progress) -> 
         }),
         None => None,
     };
+    let cipher = encryption::key_of_running(snapshot)?.map(|key| key.data_cipher());
     let waiting = context();
     let shard = services.indices.primary(&waiting, index, job.shard).await?;
     let copied = match shard.acquire_acknowledged_commit(waiting.deadline).await {
-        Ok(pinned) => repository.store_shard(&job.snapshot, &Arc::new(pinned), base.as_ref(), progress).await,
+        Ok(pinned) => repository.store_shard(&job.snapshot, &Arc::new(pinned), base.as_ref(), cipher.as_ref(), progress).await,
         Err(error) => Err(error),
     };
     // The files of a copy that has relocated or failed may be gone. That does not fail the snapshot: the next primary takes over.

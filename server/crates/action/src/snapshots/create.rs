@@ -5,16 +5,16 @@
 use super::get::SnapshotInfo;
 use super::repositories::name_fault;
 use super::restore_plan::select;
-use super::{completion, missing, submit};
+use super::{completion, encryption, missing, submit};
 use crate::Services;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::ids::random_text_id;
-use tandem_common::{Context, Error, Result, log};
-use tandem_repository::Repository;
+use tandem_common::{Context, Error, Result, feature_level, log};
 use tandem_repository::layout::{self, Manifest, Marker};
+use tandem_repository::{Key, Repository};
 use tandem_state::command::snapshots::SnapshotCommand;
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 use tandem_state::snapshots::{RunningIndex, RunningSnapshot, ShardOutcome, SnapshotHeader};
@@ -56,10 +56,21 @@ pub async fn execute(services: &Services, context: &Context, request: CreateSnap
         request;
     check_metadata(metadata.as_ref())?;
     let state = services.cluster.read_index(context).await?;
-    let (repository, earlier) = prepare(services, &state, &name, &snapshot).await?;
-    let header =
-        SnapshotHeader { name: snapshot, uuid: random_text_id(), include_global_state, metadata, start_millis: clock::wall_millis() };
-    let mut running = RunningSnapshot { repository: name, header, partial, indices: BTreeMap::new(), clone_of: None, stopped: None };
+    let (repository, mut earlier) = prepare(services, &state, &name, &snapshot).await?;
+    let key = encryption::key_for_new(&state, &name)?;
+    let key_id = key.as_ref().map(Key::id);
+    // A file can be shared only between snapshots with the same key.
+    earlier.retain(|manifest| manifest.header.key_id == key_id);
+    let header = SnapshotHeader {
+        name: snapshot,
+        uuid: random_text_id(),
+        include_global_state,
+        metadata,
+        start_millis: clock::wall_millis(),
+        key_id,
+    };
+    let key = key.as_ref().map(Key::text);
+    let mut running = RunningSnapshot { repository: name, header, partial, indices: BTreeMap::new(), clone_of: None, stopped: None, key };
     for index in resolve::indices(&state, &indices, Purpose::Metadata)? {
         let planned = RunningIndex { uuid: index.uuid.clone(), base: base_of(&earlier, &index), shards: first_outcomes(&state, &index) };
         running.indices.insert(index.name.clone(), Arc::new(planned));
@@ -104,6 +115,9 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
     let state = services.cluster.read_index(context).await?;
     let (repository, earlier) = prepare(services, &state, name, target).await?;
     let original = earlier.iter().rfind(|manifest| manifest.header.name == source).ok_or_else(|| missing(name, source))?;
+    if original.header.key_id.is_some() {
+        state.require_feature_level(feature_level::ENCRYPTED_SNAPSHOTS, "an encrypted snapshot")?;
+    }
     let mut chosen = BTreeMap::new();
     for selected in select(&Vec::from_iter(original.indices.keys()), &indices)? {
         let listed = original.indices[&selected.name].clone();
@@ -121,8 +135,15 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
         metadata.shift_remove(super::policies::POLICY_KEY);
     }
     let clone_of = Some(original.header.uuid.clone());
-    let running =
-        RunningSnapshot { repository: name.to_owned(), header: header.clone(), partial: true, indices: chosen, clone_of, stopped: None };
+    let running = RunningSnapshot {
+        repository: name.to_owned(),
+        header: header.clone(),
+        partial: true,
+        indices: chosen,
+        clone_of,
+        stopped: None,
+        key: None,
+    };
     begin(services, context, &repository, running).await?;
     finished(services, context, &repository, name, &header).await.map(drop)
 }

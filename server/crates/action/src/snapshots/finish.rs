@@ -4,7 +4,7 @@
 //! snapshot only after the removal is committed to the cluster state.
 
 use super::jobs::{commit, context};
-use super::with_time;
+use super::{encryption, with_time};
 use crate::Services;
 use crate::ask::ask;
 use crate::notifications::events::Event;
@@ -17,7 +17,7 @@ use tandem_common::{Error, Result, Settings, log};
 use tandem_mapping::Mapping;
 use tandem_repository::Repository;
 use tandem_repository::layout::{self, IndexRecord, ListedIndex, Manifest, MissingShard, ShardRecord};
-use tandem_state::command::snapshots::{GlobalState, SnapshotCommand};
+use tandem_state::command::snapshots::SnapshotCommand;
 use tandem_state::snapshots::{FileCount, RunningIndex, RunningSnapshot, ShardOutcome, Stop};
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -150,11 +150,7 @@ async fn write_records(repository: &Repository, state: &ClusterState, snapshot: 
         indices.insert(name.clone(), index.listed);
     }
     if snapshot.header.include_global_state {
-        let global_state = match &snapshot.clone_of {
-            Some(source) => repository.require::<GlobalState>(&layout::global_key(source)).await?,
-            None => GlobalState::of(state),
-        };
-        repository.put(&layout::global_key(uuid), layout::encode(&global_state)?).await?;
+        encryption::write_global_state(repository, state, snapshot).await?;
         keys.insert(layout::global_key(uuid));
     }
     repository.put(&layout::keys_key(uuid), layout::encode(&keys)?).await?;
@@ -193,7 +189,7 @@ async fn write_index(
         if let ShardOutcome::Done { list, .. } = outcome {
             let shard: ShardRecord = repository.require(list).await?;
             if snapshot.clone_of.is_some() {
-                repository.require_reusable(&shard).await?;
+                repository.require_reusable(&snapshot.header, &shard).await?;
             }
             keys.extend(shard.files.into_iter().map(|file| file.key));
             keys.push(list.clone());

@@ -6,6 +6,7 @@
 mod copy_shard;
 pub mod create;
 pub mod delete;
+mod encryption;
 mod finish;
 pub mod get;
 mod jobs;

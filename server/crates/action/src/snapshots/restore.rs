@@ -1,7 +1,7 @@
 //! `cluster:admin/snapshot/restore`: restores indices and the global state from a snapshot.
 
 use super::restore_plan::{Selected, select, settings_of};
-use super::{completion, restrictions, submit, with_time};
+use super::{completion, encryption, restrictions, submit, with_time};
 use crate::Services;
 use crate::admin::create_index::check_version;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,10 +12,11 @@ use tandem_common::settings::catalogue::{INDEX_UUID, RESTORE_CHECKS_TARGETS, USE
 use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, blocking};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::{Mapping, MappingRules};
-use tandem_repository::layout::{self, IndexRecord, Manifest};
+use tandem_repository::layout::{IndexRecord, Manifest};
 use tandem_script::renaming::Renaming;
 use tandem_security::access;
-use tandem_state::command::snapshots::{GlobalState, SnapshotCommand, StartRestore};
+use tandem_state::archive::KeyText;
+use tandem_state::command::snapshots::{SnapshotCommand, StartRestore};
 use tandem_state::resolve::{self, IndexNames};
 use tandem_state::snapshots::{ShardOutcome, SnapshotSource};
 use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names};
@@ -52,6 +53,8 @@ pub struct RestoreRequest {
     pub partial: bool,
     /// Whether to respond only when the primaries have started.
     pub wait_for_completion: bool,
+    /// The key of an encrypted snapshot. The default is that of this cluster's archive.
+    pub key: Option<KeyText>,
 }
 
 /// How a restore ended.
@@ -76,6 +79,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     resolve::refuse_read_only(&state)?;
     let repository = services.repositories.get(&state, &request.repository).await?;
     let manifest = find(&state, &repository.snapshots().await?, &request)?;
+    let key = encryption::key_for_reading(&state, &manifest.header, request.key.as_ref())?;
     let plan = Plan::new(&request, &manifest)?;
     let targets = plan.targets()?;
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
@@ -118,7 +122,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     aliases.try_for_each(|alias| access::refuse_private(&services.access, context, "indices:admin/aliases", alias))?;
     let global_state = match request.include_global_state && manifest.header.include_global_state {
         true => {
-            let stored: GlobalState = repository.require(&layout::global_key(&manifest.header.uuid)).await?;
+            let stored = encryption::read_global_state(&repository, &manifest.header, key.as_ref()).await?;
             Some(stored.keeping_peers_of(&*services.cluster.read_index(&with_time(context, context.timeout)).await?))
         }
         false => None,
@@ -135,6 +139,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         keep_aliases: !request.include_aliases,
         global_state,
         archive: None,
+        key: key.map(|key| key.text()),
     };
     targets.values().for_each(|selected| context.audit.add_subject("source_index", &selected.name));
     submit(services, context, SnapshotCommand::StartRestore(restore)).await?;

@@ -32,7 +32,8 @@ pub use mark::{ByQueryEvent, Event, EventKind, Gap, Mark, Parent, Timeline, Time
 pub use pack::{Block, Pack, Span};
 pub use pack_index::{BlockLocation, PackIndex, SpanLocation};
 pub(crate) use rewind::Rewind;
-pub use secrets::{Key, Sealed, Secrets, is_plain, names_webhook};
+pub use secrets::{Secrets, is_plain, names_webhook};
+pub use tandem_repository::{Key, Sealed};
 pub use timeline_store::TimelineStore;
 
 use tandem_common::Error;

@@ -279,6 +279,7 @@ fn command(
         indices: restored.into_iter().map(|one| one.index).collect(),
         keep_aliases: false,
         global_state: None,
+        key: None,
         archive: Some(Box::new(FromArchive {
             point,
             definitions: changes.changes,

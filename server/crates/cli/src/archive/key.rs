@@ -11,17 +11,17 @@ pub(super) const DEFAULT_FILE: &str = "tandem-archive.key";
 const KEY_BYTES: usize = 32;
 
 /// A key, and where it is kept.
-pub(super) struct KeyFile {
+pub(crate) struct KeyFile {
     pub(super) path: PathBuf,
     /// The key in base64.
-    pub(super) text: String,
+    pub(crate) text: String,
     /// Whether the file is still to be written.
     pub(super) is_new: bool,
 }
 
 impl KeyFile {
     /// Reads a file that must exist. Anything but a key is refused here, so that a file named by mistake is sent nowhere.
-    pub(super) fn read(path: &Path) -> Result<Self> {
+    pub(crate) fn read(path: &Path) -> Result<Self> {
         let text = String::from_utf8_lossy(&fs::read(path)?).trim().to_owned();
         if !STANDARD.decode(&text).is_ok_and(|bytes| bytes.len() == KEY_BYTES) {
             return Err(Error::illegal_argument(format!("{} is not the key of an archive: {KEY_BYTES} bytes in base64", path.display())));

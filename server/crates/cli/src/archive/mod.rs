@@ -11,6 +11,7 @@ mod source;
 mod start;
 mod status;
 
+pub(crate) use key::KeyFile;
 pub(crate) use start::{Request as StartRequest, Starting};
 pub(crate) use status::reasons;
 

@@ -34,7 +34,7 @@ enum Verb {
     /// Lists, adds, verifies and removes repositories
     #[command(visible_alias = "repository")]
     Repositories(repository::Repositories),
-    /// Takes a snapshot, and waits for it; it is not encrypted, even if the archive is
+    /// Takes a snapshot, and waits for it; in the repository of an encrypted archive, it is encrypted too
     Create(create::Create),
     /// Lists snapshots
     List {
@@ -123,7 +123,11 @@ fn add_table(page: &mut Page, repositories: &Map<String, Value>) {
             let took = if state == "IN_PROGRESS" { String::new() } else { millis(number(&snapshot["duration_in_millis"])) };
             let indices = grouped(items(&snapshot["indices"]).len() as u64);
             let shards = format!("{}/{}", number(&snapshot["shards"]["successful"]), number(&snapshot["shards"]["total"]));
-            rows.push((tone(state), vec![repository.clone(), name.to_owned(), state.to_lowercase(), started, took, indices, shards]));
+            let mut shown_state = state.to_lowercase();
+            if snapshot["tandem"]["key_id"].is_string() {
+                shown_state.push_str(", encrypted");
+            }
+            rows.push((tone(state), vec![repository.clone(), name.to_owned(), shown_state, started, took, indices, shards]));
         }
     }
     page.table(&["REPOSITORY", "SNAPSHOT", "STATE", "STARTED", ">TOOK", ">INDICES", ">SHARDS"], &rows);

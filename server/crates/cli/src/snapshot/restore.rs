@@ -3,6 +3,7 @@
 use super::{WORK_WAIT_MAX, path_of, rename_rule};
 use crate::answer::{entries, items, number, text, texts};
 use crate::api::Api;
+use crate::archive::KeyFile;
 use crate::leader::{self, RunsAt};
 use crate::output::{Output, Page, Tone, failure_if};
 use crate::plan::{Consent, Plan};
@@ -10,6 +11,7 @@ use crate::progress::{POLL_INTERVAL, Progress, Unit};
 use crate::target::Target;
 use crate::words::{counted, listed, parse_name, parse_setting};
 use serde_json::{Value, json};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, pattern};
@@ -45,6 +47,9 @@ pub(super) struct Restore {
     /// Let shards that the snapshot lacks start empty
     #[arg(long)]
     partial: bool,
+    /// The key of an encrypted snapshot, if it is not that of this cluster's archive
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
     /// Return as soon as it has begun
     #[arg(long)]
     no_wait: bool,
@@ -81,10 +86,10 @@ impl Restore {
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);
         }
-        let (restore, body) = (format!("{path}/_restore?wait_for_completion={}", !self.no_wait), self.body());
+        let (restore, body) = (format!("{path}/_restore?wait_for_completion={}", !self.no_wait), self.body()?);
         let patient = api.within(WORK_WAIT_MAX);
         let response = tokio::select! {
-            response = patient.send("POST", &restore, body.to_string().into_bytes()) => response?,
+            response = patient.send("POST", &restore, body.to_string().into_bytes()) => response.map_err(with_option)?,
             never = self.show_progress(api, &path, &targets) => match never {},
         };
         let warnings = response.warnings();
@@ -159,7 +164,7 @@ impl Restore {
         Ok(plan)
     }
 
-    fn body(&self) -> Value {
+    fn body(&self) -> Result<Value> {
         let mut body = json!({"include_global_state": self.global_state, "include_aliases": !self.no_aliases, "partial": self.partial});
         if let Some(indices) = &self.indices {
             body["indices"] = indices.as_str().into();
@@ -170,7 +175,10 @@ impl Restore {
         for (key, value) in &self.settings {
             body["index_settings"][key] = value.as_str().into();
         }
-        body
+        if let Some(path) = &self.key_file {
+            body["key"] = KeyFile::read(path)?.text.into();
+        }
+        Ok(body)
     }
 
     /// Shows the bytes that the primaries have recovered, until the future is dropped. Values that cannot be fetched count as unknown.
@@ -189,4 +197,13 @@ impl Restore {
             progress.update(Unit::Bytes, done, total);
         }
     }
+}
+
+/// Words the server's request for a key for the command line.
+fn with_option(error: Error) -> Error {
+    let reason = error.reason();
+    if !reason.contains("[key]") {
+        return error;
+    }
+    Error::named(error.type_name(), error.status(), reason.replace("[key]", "--key-file"))
 }

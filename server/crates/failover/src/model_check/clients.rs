@@ -146,6 +146,7 @@ impl World {
             indices: vec![index],
             keep_aliases: true,
             global_state: None,
+            key: None,
             archive: None,
         };
         self.commit(site, &Command::Snapshot(Box::new(SnapshotCommand::StartRestore(restore)))).ok()?;

@@ -11,7 +11,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
 use tandem_common::{Backoff, Error, Result, log, retry};
 use tandem_repository::layout::{ShardRecord, StoredFile};
-use tandem_repository::{Cipher, Download, Repository};
+use tandem_repository::{Cipher, Download, Key, Repository};
 use tandem_shard::{CommitFile, CopiedCommit, IncomingFile, IncomingFiles, IndexShard, OpenShard};
 use tandem_state::archive_restores::Replay;
 use tandem_state::snapshots::{FileCount, SnapshotSource};
@@ -93,7 +93,9 @@ async fn attempt(
         return IndexShard::create(open, history).await;
     };
     record.lineage.fork(history, record.checkpoint);
-    let shard = copy_commit(&repository, record, None, open, progress).await?;
+    let key = indices.cluster.state().snapshots.restore_keys.get(&source.restore).map(|text| Key::parse(&text.0)).transpose()?;
+    let cipher = key.map(|key| key.data_cipher());
+    let shard = copy_commit(&repository, record, cipher.as_ref(), open, progress).await?;
     progress.end();
     Ok(shard)
 }

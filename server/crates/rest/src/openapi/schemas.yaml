@@ -302,7 +302,7 @@ ManagedIndex: {policy_id!: string}
 
 Repository: {type!: = fs s3, settings: {location: string, bucket: string, base_path: string, readonly: boolean}}
 Snapshot: {indices: index, ignore_unavailable: boolean, include_global_state: boolean, partial: boolean, metadata: object}
-Restore: {indices: index, ignore_unavailable: boolean, include_global_state: boolean, include_aliases: boolean, partial: boolean, rename_pattern: string, rename_replacement: string, index_settings: IndexSettings}
+Restore: {indices: index, ignore_unavailable: boolean, include_global_state: boolean, include_aliases: boolean, partial: boolean, rename_pattern: string, rename_replacement: string, index_settings: IndexSettings, key: string}
 
 # Replication
 

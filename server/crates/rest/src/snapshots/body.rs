@@ -8,10 +8,11 @@ use tandem_common::env::clock;
 use tandem_common::settings::{parse_bool, split_list};
 use tandem_common::{Error, Result, Settings};
 use tandem_mapping::field_types::date_math_names;
+use tandem_state::archive::KeyText;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use tandem_state::snapshots::RepositoryMetadata;
 
-const RESTORE_KEYS: [&str; 20] = [
+const RESTORE_KEYS: [&str; 21] = [
     // These two matter only for snapshots of a remote store.
     "source_remote_store_repository",
     "source_remote_translog_repository",
@@ -31,6 +32,7 @@ const RESTORE_KEYS: [&str; 20] = [
     "index_settings",
     "ignore_index_settings",
     "storage_type",
+    "key",
     "alias_write_index_policy",
     // A restored backing index joins its data stream either way.
     "attach_to_data_stream",
@@ -99,7 +101,13 @@ pub(super) fn restore(call: &Call) -> Result<RestoreRequest> {
         include_global_state: flag(&body, "include_global_state", false)?,
         partial: flag(&body, "partial", false)?,
         wait_for_completion: call.waits_for_completion()?,
+        key: key(&body)?,
     })
+}
+
+/// Reads the key of an encrypted snapshot.
+pub(super) fn key(body: &Value) -> Result<Option<KeyText>> {
+    Ok(text(body, "key")?.map(|key| KeyText(key.to_owned())))
 }
 
 /// Reads `indices` and the options that go with it.

@@ -165,7 +165,8 @@ async fn restore_snapshot(app: App, mut call: Call) -> Result<Response> {
 }
 
 async fn verify_snapshot(app: App, call: Call) -> Result<Response> {
-    let found = verify::execute(&app.services, &call.context, call.value("repository"), call.value("snapshot")).await?;
+    let key = body::key(&call.json_map()?.unwrap_or_default())?;
+    let found = verify::execute(&app.services, &call.context, call.value("repository"), call.value("snapshot"), key).await?;
     let damage = |one: &Damage| json!({"index": one.index, "shard": one.shard, "object": one.key, "reason": one.fault.to_string()});
     Response::ok(&json!({
         "snapshot": call.value("snapshot"),

@@ -32,6 +32,9 @@ pub(super) fn snapshot(info: &SnapshotInfo) -> Value {
     if let Some(metadata) = &header.metadata {
         shown["metadata"] = metadata.clone();
     }
+    if let Some(key_id) = &header.key_id {
+        shown["tandem"]["key_id"] = key_id.as_str().into();
+    }
     shown["state"] = info.state.as_str().into();
     if let Some(reason) = &info.reason {
         shown["reason"] = reason.as_str().into();

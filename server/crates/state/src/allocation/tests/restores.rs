@@ -61,6 +61,7 @@ pub(super) fn restore(state: &mut ClusterState, described: &[&str], closed: &[&s
         indices: indices(described),
         keep_aliases: false,
         global_state: None,
+        key: None,
         archive: Some(Box::new(archive)),
     };
     for command in [SnapshotCommand::PutRepository("r".into(), repository), SnapshotCommand::StartRestore(start)] {

@@ -178,11 +178,12 @@ fn a_deleted_index_that_may_not_be_purged_promises_no_room() {
     let index = RunningIndex { uuid: IndexUuid("deleted".into()), base: None, shards: vec![None] };
     let snapshot = RunningSnapshot {
         repository: "r".into(),
-        header: SnapshotHeader { name: "s".into(), uuid: "s".into(), include_global_state: false, metadata: None, start_millis: 0 },
+        header: SnapshotHeader { name: "s".into(), uuid: "s".into(), ..SnapshotHeader::default() },
         partial: false,
         indices: [("deleted".into(), Arc::new(index))].into(),
         clone_of: None,
         stopped: None,
+        key: None,
     };
     Arc::make_mut(&mut state.snapshots).running.insert("s".into(), Arc::new(snapshot));
     assert!(state.nodes_in_need_of_room().is_empty());

@@ -137,6 +137,7 @@ impl SnapshotCommand {
                 let failed_shards = failed_shards.ok_or_else(|| not_running(id))?;
                 note(&mut snapshots, Outcome { id: id.clone(), error: None, failed_shards, ended_millis });
                 state.snapshots = Arc::new(snapshots);
+                state.forget_unused_restore_keys();
                 from_archive::finish(state, facts, id, failed_shards);
                 return Ok(());
             }

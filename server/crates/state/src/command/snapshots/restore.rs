@@ -3,6 +3,7 @@
 use super::{FromArchive, GlobalState, concurrent, is_being_deleted};
 use crate::allocation::deciders::attempts_max;
 use crate::allocation::{Scope, allocate};
+use crate::archive::KeyText;
 use crate::command::replicas;
 use crate::command::shards::random_term_in_next_block;
 use crate::facts::Facts;
@@ -35,6 +36,9 @@ pub struct StartRestore {
     /// What a restore from an archive adds. Needs feature level 11.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<Box<FromArchive>>,
+    /// The key of an encrypted snapshot. Needs feature level 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<KeyText>,
 }
 
 impl StartRestore {
@@ -83,6 +87,9 @@ impl StartRestore {
         }
         self.indices.iter().try_for_each(|index| self.check_names(&changed, &index.name))?;
         Arc::make_mut(&mut changed.snapshots).restores.insert(self.id.clone(), restore);
+        if let Some(key) = &self.key {
+            Arc::make_mut(&mut changed.snapshots).restore_keys.insert(self.id.clone(), key.clone());
+        }
         if let Some(archive) = &self.archive {
             archive.record(self, &mut changed, facts);
         }

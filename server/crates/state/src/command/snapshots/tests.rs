@@ -29,7 +29,7 @@ fn started(name: &str, partial: bool) -> SnapshotCommand {
     let index = RunningIndex { uuid: IndexUuid("u-a".into()), base: None, shards: vec![None, None] };
     let header = SnapshotHeader { name: name.into(), uuid: name.into(), ..SnapshotHeader::default() };
     let indices = [("a".to_owned(), Arc::new(index))].into();
-    SnapshotCommand::Start(RunningSnapshot { repository: "r".into(), header, partial, indices, clone_of: None, stopped: None })
+    SnapshotCommand::Start(RunningSnapshot { repository: "r".into(), header, partial, indices, clone_of: None, stopped: None, key: None })
 }
 
 fn shard_failed(snapshot: &str) -> SnapshotCommand {
@@ -58,6 +58,7 @@ fn restore(state: &ClusterState, name: &str) -> SnapshotCommand {
         indices: vec![index],
         keep_aliases: false,
         global_state: None,
+        key: None,
         archive: None,
     })
 }
