@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 use tandem_cli::{Arguments, complain, say};
-use tandem_common::env::{machine, memory, resident};
+use tandem_common::env::{machine, memory, resident, user};
 use tandem_common::inline_work::INLINE_WORK;
 use tandem_common::settings::catalogue::{NODE_PROCESSORS, PROCESSORS};
 use tandem_common::{Error, Result, Settings, blocking, build, log};
@@ -82,6 +82,7 @@ fn configured_processors(settings: &Settings) -> Result<Option<usize>> {
 /// Runs a node until SIGTERM or SIGINT.
 async fn run(arguments: &Arguments) -> Result<()> {
     let config = arguments.config()?;
+    user::close_new_files_to_others();
     logging::start_configured(&config.settings());
     machine::raise_open_files_max();
     INLINE_WORK.watch(tokio::runtime::Handle::current())?;

@@ -1,6 +1,7 @@
 //! Dropping root privileges, and setting file owners and permissions.
 
 use super::fs;
+use nix::sys::stat::{self, Mode};
 use nix::unistd::{self, AccessFlags, Gid, Uid};
 use std::io;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
@@ -29,6 +30,26 @@ pub fn may_write(folder: &Path) -> bool {
 /// The path does not exist, or belongs to another user.
 pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(|error| write_error(path, &error))
+}
+
+/// Keeps the files and folders that this process creates from users outside their group. Call it before other threads create any.
+pub fn close_new_files_to_others() {
+    let before = stat::umask(Mode::S_IRWXO);
+    stat::umask(before | Mode::S_IRWXO);
+}
+
+/// Gives users outside the group the access to a new file or folder that they have to `model`, a folder above it.
+///
+/// # Errors
+/// A path does not exist, or `path` belongs to another user.
+pub fn share_with_others_like(path: &Path, model: &Path) -> io::Result<()> {
+    let of_others = model.metadata()?.mode() & 0o007;
+    if of_others == 0 {
+        return Ok(());
+    }
+    let metadata = path.metadata()?;
+    let wanted = if metadata.is_dir() { of_others } else { of_others & 0o006 };
+    set_mode(path, (metadata.mode() & 0o7777) | wanted)
 }
 
 /// Durably replaces a file with one that is never readable by other users. Creates the parent folder.
@@ -73,7 +94,12 @@ impl User {
     /// # Errors
     /// Root lacks a required capability, or the user cannot access the folder. The process then still runs as root.
     pub fn take_over(self, folder: &Path) -> io::Result<()> {
+        // The folders that are created on the way are closed to others, so they must be this user's too.
+        let first_missing = folder.ancestors().take_while(|path| !path.as_os_str().is_empty() && !fs::exists(path)).last();
         fs::create_folders(folder)?;
+        if let Some(created) = first_missing {
+            self.own(created)?;
+        }
         let folder = folder.canonicalize()?;
         unistd::setgroups(&[])?;
         unistd::setgid(Gid::from_raw(self.gid))?;

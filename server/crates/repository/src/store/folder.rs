@@ -17,6 +17,7 @@ use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
+use tandem_common::env::user;
 use tandem_common::ids::random_text_id;
 use tandem_common::outside::Outside;
 use tandem_common::settings::catalogue::{DATA_PATH, REPOSITORY_PATHS};
@@ -242,11 +243,25 @@ fn walk(path: &Path, prefix: &str, depth: usize, as_of: Option<i64>, found: &mut
     Ok(())
 }
 
+/// Creates a file with its folders. A node closes new files to other users, but in a repository that is open to them they stay open: a web
+/// server or another cluster may read it.
+fn create_file(path: &Path) -> std::io::Result<File> {
+    let mut created: Vec<&Path> = path.ancestors().take_while(|step| !fs::exists(step)).collect();
+    fs::create_folders(parent_of(path))?;
+    let file = File::create_new(path)?;
+
+    let is_new_repository = created.iter().any(|folder| folder.ends_with(ROOT));
+    while !is_new_repository && let Some(step) = created.pop() {
+        // Another node may have created a folder first, and some file systems have no modes.
+        user::share_with_others_like(step, parent_of(step)).ok();
+    }
+    Ok(file)
+}
+
 /// Writes a file under a unique temporary name and renames it, since two processes may write the same key at once.
 fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
-    fs::create_folders(parent_of(path))?;
     let temporary = path.with_added_extension(format!("part-{}", random_text_id()));
-    let written = File::create_new(&temporary).and_then(|mut file| {
+    let written = create_file(&temporary).and_then(|mut file| {
         file.write_all(bytes)?;
         file.sync_data()?;
         fs::rename(&temporary, path)
@@ -340,10 +355,7 @@ impl Store for Folder {
     }
 
     fn upload<'a>(&'a self, key: &'a str, length: u64, source: &'a dyn Source) -> BoxFuture<'a, Result<()>> {
-        let create = |path: PathBuf| -> Result<Unfinished> {
-            fs::create_folders(parent_of(&path))?;
-            Ok(Unfinished(Some(File::create_new(&path)?)))
-        };
+        let create = |path: PathBuf| -> Result<Unfinished> { Ok(Unfinished(Some(create_file(&path)?))) };
         Box::pin(async move {
             let mut upload = self.at(key, create).await?;
             for offset in (0..length).step_by(WRITE_BYTES as usize) {
