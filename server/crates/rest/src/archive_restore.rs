@@ -25,6 +25,7 @@ use tandem_common::json::{self, ObjectField};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result, Settings, join_all};
 use tandem_repository::Repository;
+use tandem_security::access;
 use tandem_state::archive_restores::Switch;
 use time::{parse_time, zone_warning};
 
@@ -89,7 +90,8 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let (to, end) = (to.unwrap_or(i64::MAX), coverage.end_of(&state, &newest));
     let (to, warning) = (to.min(end), coverage.warning(&state, &newest).filter(|_| to > end));
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
-    let found = events::across(&newest, &earlier, from, to).await?;
+    let mut found = events::across(&newest, &earlier, from, to).await?;
+    found.retain_visible(&app.services.access, &call.context);
     let others = survey.besides(&newest, &earlier);
     Json::ok(&events_json(newest.store.timeline, (from, to), found, warning, others))
 }
@@ -125,14 +127,23 @@ async fn restore_documents(app: App, call: Call) -> Result<Json<RestoredDocument
 async fn restores(app: App, call: Call) -> Result<Json<RestoresJson>> {
     let state = app.services.cluster.read_index(&call.context).await?;
     let estimated = Progress::all(&state).into_iter().map(|progress| progress.with_time_left(&app.services, &call.context));
-    let restores = join_all(estimated).await.into_iter().map(progress_json).collect();
+    let restores = join_all(estimated).await.into_iter().map(|progress| visible_progress(&app, &call, progress)).collect();
     Json::ok(&RestoresJson { restores, off: off_json(&state).off })
 }
 
 async fn progress(app: App, call: Call) -> Result<Json<ProgressJson>> {
     let state = app.services.cluster.read_index(&call.context).await?;
     let progress = Progress::of(&state, call.value("id"))?;
-    Json::ok(&progress_json(progress.with_time_left(&app.services, &call.context).await))
+    Json::ok(&visible_progress(&app, &call, progress.with_time_left(&app.services, &call.context).await))
+}
+
+/// Renders the progress of a restore without the indices on which the caller has no permission.
+fn visible_progress(app: &App, call: &Call, mut progress: Progress) -> ProgressJson {
+    let sees = |index: &String| access::sees(&app.services.access, &call.context, index);
+    progress.failures.retain(|failure| sees(&failure.index));
+    progress.usable.retain(sees);
+    progress.pending.retain(sees);
+    progress_json(progress)
 }
 
 async fn turn_on(app: App, call: Call) -> Result<Json<OffJson>> {

@@ -11,6 +11,7 @@ mod rebuild;
 pub mod timelines;
 mod trace;
 pub mod verify;
+mod visibility;
 
 use tandem_common::Error;
 

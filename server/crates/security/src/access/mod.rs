@@ -5,7 +5,7 @@ mod expressions;
 mod operators;
 
 pub use crate::authorization::ANY_ACTION;
-pub use operators::{may_open_branch, require_restore_as, require_restorer};
+pub use operators::{may_open_branch, may_read_or_restore, require_restore_as, require_restorer};
 
 use crate::audit;
 use crate::authorization::{Authorizer, Grants};

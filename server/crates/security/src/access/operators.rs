@@ -1,7 +1,7 @@
 //! What an operator may do with data that it may not read. A role must spell out these cluster permissions, so that `cluster:*`
 //! grants none of them.
 
-use super::{AccessControl, Caller, has_spelled_out, is_unlimited, refusal, sees_all};
+use super::{AccessControl, Caller, allows_index, has_spelled_out, is_unlimited, refusal, sees_all};
 use tandem_common::{Context, Result};
 use tandem_state::rehearsals::DEFAULT_PREFIX;
 
@@ -40,6 +40,11 @@ pub fn require_restorer(access: &AccessControl, context: &Context) -> Result<()>
         return Ok(());
     }
     Err(refusal(access, context, &[RESTORE], &[]))
+}
+
+/// Whether the user may learn what has happened to the documents under a name, which need not exist. Nothing is audited.
+pub fn may_read_or_restore(access: &AccessControl, context: &Context, name: &str) -> bool {
+    [SEARCH, RESTORE_INDEX].iter().any(|action| allows_index(access, context, &[action], name))
 }
 
 /// Requires that the user may restore the archived index `source` as `target`, and gains no access to its documents by that name.
