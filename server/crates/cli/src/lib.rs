@@ -24,6 +24,7 @@ mod examples;
 mod export;
 mod health;
 mod help;
+mod hidden_arguments;
 mod interruption;
 mod leader;
 mod load;
@@ -170,7 +171,9 @@ pub enum Verb {
 impl Arguments {
     /// Parses the arguments of this process. Exits after printing the help or a usage error.
     pub fn from_command_line() -> Self {
-        clap::FromArgMatches::from_arg_matches(&command().get_matches()).unwrap_or_else(|error| error.exit())
+        let matches = command().get_matches_from(hidden_arguments::typed_arguments());
+        hidden_arguments::hide_passwords(&matches);
+        clap::FromArgMatches::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }
 
     /// Loads the configuration from the file, the environment and these arguments.

@@ -135,7 +135,7 @@ fn with_base_context(name: &str, target: &Target) -> Result<Target> {
 async fn sign_in(target: &Target) -> Result<SavedContext> {
     if target.user.as_ref().is_some_and(|user| user.contains(':')) {
         return Err(Error::illegal_argument(
-            "other users of this machine can see a password in --user; type it when asked, or use --password-file",
+            "a password in --user stays in the history of the shell; type it when asked, or use --password-file",
         ));
     }
     match try_options(target).await {
