@@ -5,6 +5,7 @@ use sd_notify::NotifyState;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
+use tandem_analysis::PrivateFiles;
 use tandem_cli::{Arguments, complain, say};
 use tandem_common::env::{machine, memory, resident, user};
 use tandem_common::inline_work::INLINE_WORK;
@@ -87,6 +88,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
     machine::raise_open_files_max();
     INLINE_WORK.watch(tokio::runtime::Handle::current())?;
     tandem_analysis::set_config_folder(&config.folder())?;
+    tandem_analysis::set_private_files(PrivateFiles::new(&config.settings(), &config.folder(), config.file()));
     for warning in &config.warnings {
         log::warn!("{warning}");
     }

@@ -24,6 +24,7 @@ mod initials;
 mod languages;
 mod passes;
 mod plugins;
+mod private_files;
 mod registry;
 mod scoring;
 mod search_analyzers;
@@ -41,6 +42,7 @@ pub use analyzer::Analyzer;
 pub use char_filters::strip_html;
 pub use initials::Initials;
 pub use plugins::{Morpheme, is_plugin_usable, rule_for_new_index};
+pub use private_files::PrivateFiles;
 pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
 pub use search_analyzers::DEFAULT_SEARCH;
@@ -48,7 +50,8 @@ pub use similarity::{Similarities, Similarity, SimilarityScripts};
 pub use token::{Token, TokenKind};
 pub use version_key::VERSION_KEY_TOKENIZER;
 pub use word_files::{
-    FileCopy, config_file, has_word_file, read_copies, read_word_file, set_config_folder, set_file_copies, word_file_checksum,
+    FileCopy, config_file, has_word_file, read_copies, read_word_file, set_config_folder, set_file_copies, set_private_files,
+    word_file_checksum,
 };
 
 #[cfg(test)]

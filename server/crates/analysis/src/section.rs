@@ -1,6 +1,6 @@
 //! The settings of one analysis component, such as `index.analysis.filter.my_stop.*`, parsed with OpenSearch's error messages.
 
-use super::word_files::read_lines;
+use super::word_files::parse_lines;
 use tandem_common::settings::catalogue::{MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
 use tandem_common::settings::parse_bool;
 use tandem_common::settings::token_rule::TokenRule;
@@ -89,19 +89,28 @@ impl<'s> Section<'s> {
         self.text(key).map_or(Ok(default), parse_bool)
     }
 
-    /// The lines of the file under `<key>_path`, or else the list under `key`.
-    pub(crate) fn lines(&self, key: &str) -> Result<Option<Vec<String>>> {
+    /// Parses the lines of the file under `<key>_path` of which `is_entry` holds, or else the list under `key`. No error quotes a file.
+    pub(crate) fn parse_lines<T>(
+        &self,
+        key: &str,
+        is_entry: fn(&str) -> bool,
+        parse: impl Fn(&[String]) -> Result<T>,
+    ) -> Result<Option<T>> {
         let path_key = format!("{key}_path");
         match self.text(&path_key) {
-            Some(path) => read_lines(&path_key, path).map(Some),
+            Some(path) => parse_lines(&path_key, path, is_entry, parse).map(Some),
             None if self.has(&path_key) => Err(Error::illegal_argument(format!("[{path_key}] must be one path, not a list"))),
-            None => Ok(self.list(key)),
+            None => self.list(key).map(|entries| parse(&entries)).transpose(),
         }
     }
 
-    /// Like [`Section::lines`], but skips the `#` comment lines of a file.
+    /// Like [`Section::parse_lines`], and skips the `#` comment lines of a file.
+    pub(crate) fn parse_words<T>(&self, key: &str, parse: impl Fn(&[String]) -> Result<T>) -> Result<Option<T>> {
+        self.parse_lines(key, |line| !line.starts_with('#'), parse)
+    }
+
+    /// Returns the entries as [`Section::parse_words`] finds them. The caller must not quote one in an error.
     pub(crate) fn words(&self, key: &str) -> Result<Option<Vec<String>>> {
-        let is_file = self.has(&format!("{key}_path"));
-        Ok(self.lines(key)?.map(|lines| lines.into_iter().filter(|line| !is_file || !line.starts_with('#')).collect()))
+        self.parse_words(key, |words| Ok(words.to_vec()))
     }
 }

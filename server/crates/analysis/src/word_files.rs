@@ -4,6 +4,7 @@
 //! and never touch the file system.
 //! The folder may be on a mount that hangs, so every access goes through [`bounded_fs`].
 
+use super::private_files::{PrivateFiles, has_private_key};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -19,6 +20,8 @@ const DICTIONARY_ENDINGS: [&str; 4] = [".aff", ".dic", "settings.yml", "settings
 
 /// An absolute path. No file is read until it is set.
 static CONFIG_FOLDER: OnceLock<PathBuf> = OnceLock::new();
+
+static PRIVATE_FILES: OnceLock<PrivateFiles> = OnceLock::new();
 
 /// Looks up the copy of a file by the path in a setting.
 type Copies = Box<dyn Fn(&str) -> Option<FileCopy> + Send + Sync>;
@@ -75,6 +78,11 @@ pub fn set_config_folder(folder: &Path) -> Result<()> {
     let folder = normalized(&std::path::absolute(folder)?);
     CONFIG_FOLDER.get_or_init(|| folder);
     Ok(())
+}
+
+/// Sets which files in the configuration folder are never read. Call it once, before any index is opened.
+pub fn set_private_files(files: PrivateFiles) {
+    PRIVATE_FILES.get_or_init(|| files);
 }
 
 /// Whether the path in an analysis setting resolves to a file on this node, or to a copy. A file that hangs is not missing.
@@ -141,14 +149,29 @@ fn decode_copy(text: &str) -> Vec<u8> {
     }
 }
 
-/// Returns the trimmed, non-empty lines of the file that the setting `key` names.
+/// Parses the trimmed, non-empty lines of the file that the setting `key` names, if `is_entry` holds of them.
 ///
 /// # Errors
-/// A file that is outside of the configuration folder, cannot be read, hangs, or is not UTF-8.
-pub(crate) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
+/// A file that is outside of the configuration folder, cannot be read, hangs, or is not UTF-8. If `parse` fails, the error has the number of
+/// the line and never its text, because the caller may not be allowed to read the file.
+pub(crate) fn parse_lines<T>(key: &str, path: &str, is_entry: fn(&str) -> bool, parse: impl Fn(&[String]) -> Result<T>) -> Result<T> {
     let text = read(key, path, u64::MAX)?;
-    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim_ascii);
-    Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
+    let mut numbers = Vec::new();
+    let mut entries = Vec::new();
+    for (number, line) in (1_usize..).zip(text.trim_start_matches('\u{feff}').lines()) {
+        for entry in line.split('\r').map(str::trim_ascii).filter(|entry| !entry.is_empty() && is_entry(entry)) {
+            numbers.push(number);
+            entries.push(entry.to_owned());
+        }
+    }
+
+    parse(&entries).map_err(|_| {
+        // A parser stops at its first invalid entry, so that is the end of the shortest beginning that fails.
+        let lengths: Vec<usize> = (1..=entries.len()).collect();
+        let first_invalid = lengths.partition_point(|length| parse(&entries[..*length]).is_ok());
+        let number = numbers.get(first_invalid).copied().unwrap_or(1);
+        Error::illegal_argument(format!("Invalid or repeated entry in line [{number}] of {key} [{path}]"))
+    })
 }
 
 /// Returns the bytes of a file that declares its own encoding, or why there are none.
@@ -156,7 +179,7 @@ pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, Unusable> {
     if let Some(text) = current_copy(path) {
         return Ok(decode_copy(&text));
     }
-    Ok(bounded_fs::read(&required_file(path)?)?)
+    read_public(path)
 }
 
 /// Returns the names in a folder below the configuration folder, or why there are none.
@@ -165,6 +188,21 @@ pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, Unusable> {
         return Ok(names.lines().map(str::to_owned).collect());
     }
     Ok(bounded_fs::inspect(&required_file(path)?, fs::list)?)
+}
+
+/// Reads a file of this node, unless it may hold a secret.
+fn read_public(path: &str) -> Result<Vec<u8>, Unusable> {
+    let file = required_file(path)?;
+    let refusal = || Unusable::Invalid(format!("[{path}] may hold secrets or data of the node, so it cannot be used for analysis"));
+    let is_private = |file: &Path| PRIVATE_FILES.get().is_some_and(|private| private.contains(file));
+    if is_private(&file) {
+        return Err(refusal());
+    }
+    let bytes = bounded_fs::read(&file)?;
+    if is_private(&bounded_fs::inspect(&file, fs::canonicalize)?) || has_private_key(&bytes) {
+        return Err(refusal());
+    }
+    Ok(bytes)
 }
 
 fn required_file(path: &str) -> Result<PathBuf, String> {
@@ -183,7 +221,7 @@ fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
     if bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > bytes_max) {
         return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
     }
-    let bytes = bounded_fs::read(&file).map_err(|error| Unusable::from(error).into_error(unreadable))?;
+    let bytes = read_public(path).map_err(|unusable| unusable.into_error(unreadable))?;
     // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
     std::str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0')).map(Arc::from).ok_or_else(|| {
         Error::illegal_argument(format!("Unsupported character encoding detected while reading {key}: files must be UTF-8 encoded"))

@@ -178,6 +178,11 @@ impl Config {
         names.map(|name| (name.to_owned(), NODE_ATTRIBUTES.explicit_for(name, self).unwrap_or_default())).collect()
     }
 
+    /// Returns the configuration file that was read.
+    pub fn file(&self) -> Option<&Path> {
+        self.file.as_deref()
+    }
+
     /// Returns the directory of the configuration file, or `./config` if there is none.
     pub fn folder(&self) -> PathBuf {
         Path::new(".").join(self.folder.as_deref().or_else(|| self.file.as_deref()?.parent()).unwrap_or(Path::new("config")))

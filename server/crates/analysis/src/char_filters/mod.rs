@@ -107,12 +107,11 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Arc
     Ok(Some(match type_name {
         "html_strip" => Arc::new(html_strip::HtmlStrip::new(section.list("escaped_tags").unwrap_or_default())),
         "mapping" => {
-            let mut rules = section
-                .lines("mappings")?
-                .ok_or_else(|| Error::illegal_argument("mapping requires either `mappings` or `mappings_path` to be configured"))?;
             // `# => x` is a rule, not a comment.
-            rules.retain(|rule| !rule.starts_with('#') || rule.contains("=>"));
-            Arc::new(mapping::Mapping::new(&rules)?)
+            let is_rule = |line: &str| !line.starts_with('#') || line.contains("=>");
+            let parse = |lines: &[String]| mapping::Mapping::new(&Vec::from_iter(lines.iter().filter(|line| is_rule(line)).cloned()));
+            let missing = || Error::illegal_argument("mapping requires either `mappings` or `mappings_path` to be configured");
+            Arc::new(section.parse_lines("mappings", is_rule, parse)?.ok_or_else(missing)?)
         }
         "add_regex_start_end_anchors" => Arc::new(anchors::Anchors),
         "pattern_replace" => Arc::new(pattern_replace::PatternReplace::new(section)?),

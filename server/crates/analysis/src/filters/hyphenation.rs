@@ -20,7 +20,8 @@ pub(super) struct Hyphenator {
 impl Hyphenator {
     pub(super) fn parse(file: &[u8]) -> Result<Hyphenator, String> {
         let text = declared_encoding(file).unwrap_or(UTF_8).decode(file).0;
-        let (sections, hyphen) = sections(&text).map_err(|error| error.to_string())?;
+        // The parser's message quotes the file, which the caller may not be allowed to read.
+        let (sections, hyphen) = sections(&text).map_err(|_| "it is not well-formed XML".to_owned())?;
         let entries = |name: &str| sections.get(name).into_iter().flat_map(|text| text.split_whitespace());
         let mut hyphenator = Hyphenator::default();
         for class in entries("classes") {

@@ -202,8 +202,8 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
         }
         "keep_types" => keep_types(section)?,
         "keyword_marker" => keyword_marker(section)?,
-        "stemmer_override" => match section.words("rules")? {
-            Some(rules) => Filter::word(words::StemmerOverride::new(&rules)?),
+        "stemmer_override" => match section.parse_words("rules", words::StemmerOverride::new)? {
+            Some(overrides) => Filter::word(overrides),
             None => return Err(missing("stemmer override filter requires either `rules` or `rules_path` to be configured")),
         },
         "unique" => Filter::expand(repeats::Unique { only_on_same_position: section.flag("only_on_same_position", false)? }),
@@ -488,10 +488,7 @@ fn cjk_bigram(section: &Section<'_>) -> Result<Filter> {
 }
 
 fn word_delimiter(section: &Section<'_>, graph: bool) -> Result<Filter> {
-    let table = match section.words("type_table")? {
-        Some(rules) => subwords::Types::read_table(&rules)?,
-        None => std::collections::HashMap::new(),
-    };
+    let table = section.parse_words("type_table", subwords::Types::read_table)?.unwrap_or_default();
     let types = subwords::Types {
         table,
         split_on_case_change: section.flag("split_on_case_change", true)?,

@@ -1,6 +1,6 @@
 //! Parses a Japanese user dictionary: `text,parts with spaces,their readings,part of speech`.
 
-use crate::plugins::mecab::{UserWords, user_rules};
+use crate::plugins::mecab::{UserWords, parse_user_rules};
 use crate::plugins::morpheme::Morpheme;
 use crate::section::Section;
 use std::collections::HashSet;
@@ -11,8 +11,12 @@ use tandem_common::{Error, Result, budget};
 pub(super) type Parts = Vec<(usize, Arc<Morpheme>)>;
 
 pub(super) fn read(section: &Section<'_>) -> Result<UserWords<Parts>> {
+    parse_user_rules(section, parse)
+}
+
+fn parse(lines: &[String]) -> Result<UserWords<Parts>> {
     let (mut words, mut seen) = (Vec::new(), HashSet::new());
-    for (number, line) in user_rules(section)?.iter().enumerate().filter(|(_, line)| !line.starts_with('#') && !line.trim().is_empty()) {
+    for (number, line) in lines.iter().enumerate().filter(|(_, line)| !line.starts_with('#') && !line.trim().is_empty()) {
         budget::spend(16);
         let illegal = |why: String| Error::illegal_argument(format!("Illegal user dictionary entry {line} - {why}"));
         let columns = columns(line);

@@ -6,7 +6,7 @@ mod user_words;
 
 pub(super) use dictionary::{Class, Dictionary, Entry, Origin};
 pub(super) use lattice::{Lattice, Node, Stretch};
-pub(super) use user_words::{USER_COST, UserWords, user_rules};
+pub(super) use user_words::{USER_COST, UserWords, parse_user_rules};
 
 use icu_properties::CodePointMapData;
 use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};

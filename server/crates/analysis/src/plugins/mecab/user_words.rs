@@ -1,7 +1,7 @@
 //! The words of a user dictionary.
 
 use crate::section::Section;
-use crate::word_files::read_lines;
+use crate::word_files::parse_lines;
 use tandem_common::{Error, Result, budget};
 
 /// The cost of a user's word, so low that it always wins.
@@ -9,19 +9,21 @@ pub(in crate::plugins) const USER_COST: i32 = -100_000;
 /// The longest word, which bounds the work at each place of a text.
 const WORD_BYTES_MAX: usize = 4_096;
 
-/// Returns the lines of `user_dictionary` or `user_dictionary_rules`.
-pub(in crate::plugins) fn user_rules(section: &Section<'_>) -> Result<Vec<String>> {
-    let lines = match (section.text("user_dictionary"), section.list("user_dictionary_rules")) {
-        (Some(_), Some(_)) => {
-            return Err(Error::illegal_argument("It is not allowed to use [user_dictionary] in conjunction with [user_dictionary_rules]"));
+/// Parses the lines of `user_dictionary` or `user_dictionary_rules`.
+pub(in crate::plugins) fn parse_user_rules<T>(section: &Section<'_>, parse: fn(&[String]) -> Result<T>) -> Result<T> {
+    let parse_short = |lines: &[String]| {
+        if lines.iter().any(|line| line.len() > WORD_BYTES_MAX) {
+            return Err(Error::illegal_argument(format!("an entry of a user dictionary may have at most [{WORD_BYTES_MAX}] bytes")));
         }
-        (Some(path), None) => read_lines("user_dictionary", path)?,
-        (None, rules) => rules.unwrap_or_default(),
+        parse(lines)
     };
-    if lines.iter().any(|line| line.len() > WORD_BYTES_MAX) {
-        return Err(Error::illegal_argument(format!("an entry of a user dictionary may have at most [{WORD_BYTES_MAX}] bytes")));
+    match (section.text("user_dictionary"), section.list("user_dictionary_rules")) {
+        (Some(_), Some(_)) => {
+            Err(Error::illegal_argument("It is not allowed to use [user_dictionary] in conjunction with [user_dictionary_rules]"))
+        }
+        (Some(path), None) => parse_lines("user_dictionary", path, |_| true, parse_short),
+        (None, rules) => parse_short(&rules.unwrap_or_default()),
     }
-    Ok(lines)
 }
 
 /// Words with a value each, sorted.

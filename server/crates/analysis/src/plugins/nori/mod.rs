@@ -46,8 +46,15 @@ pub(super) struct PartOfSpeech(Vec<&'static str>);
 
 impl PartOfSpeech {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
+        match section.parse_words("stoptags", |names| Self::stopping(names.iter().map(String::as_str)))? {
+            Some(filter) => Ok(filter),
+            None => Self::stopping(tags::STOPPED.split(' ')),
+        }
+    }
+
+    fn stopping<'a>(names: impl Iterator<Item = &'a str>) -> Result<Self> {
         let mut stopped = Vec::new();
-        for name in section.words("stoptags")?.unwrap_or_else(|| tags::STOPPED.split(' ').map(str::to_owned).collect()) {
+        for name in names {
             let named = tags::named(&name.to_uppercase());
             if named.is_empty() {
                 return Err(no_constant("POS.Tag", &name.to_uppercase()));

@@ -42,8 +42,12 @@ pub(in crate::plugins) struct Korean {
 
 /// Parses lines of a noun and, for a compound, its parts.
 pub(super) fn user_dictionary(section: &Section<'_>) -> Result<UserWords<Arc<Morpheme>>> {
+    mecab::parse_user_rules(section, parse_nouns)
+}
+
+fn parse_nouns(lines: &[String]) -> Result<UserWords<Arc<Morpheme>>> {
     let mut words = Vec::new();
-    for line in mecab::user_rules(section)? {
+    for line in lines {
         budget::spend(16);
         let mut columns = line.split('#').next().unwrap_or_default().split_ascii_whitespace();
         let Some(noun) = columns.next() else { continue };
