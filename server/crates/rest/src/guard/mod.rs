@@ -13,7 +13,7 @@ use crate::framework::routes::RouteState;
 use needs::{Needs, Reach};
 use serde_json::json;
 use std::fmt;
-use tandem_common::{Context, Result, Subject};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_security::access::{self, Caller, lacking};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
@@ -103,6 +103,10 @@ pub(crate) fn check(asked: GuardedRequest<'_>) -> Result<Verdict> {
         });
     }
     if is_dry_run {
+        if missing.is_empty() && !caller.grants.is_unlimited() && needs.are_incomplete(at.action.0) {
+            let reason = format!("[{DRY_RUN}] cannot judge this request, because it can name indices that only its execution checks");
+            return Err(Error::illegal_argument(reason));
+        }
         return answer(&missing);
     }
     caller.require(&missing, &names.names)?;

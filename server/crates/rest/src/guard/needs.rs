@@ -36,6 +36,24 @@ const NAMED_ELSEWHERE: [&str; 8] = [
     REPLICATION,
 ];
 
+/// The actions that are always about indices in the body or in another part of the path than `{index}`.
+const ABOUT_OTHER_INDICES: [&str; 14] = [
+    "indices:data/write/bulk",
+    "indices:data/write/reindex",
+    "indices:data/read/mget",
+    "indices:data/read/msearch",
+    "indices:data/read/msearch/template",
+    "indices:data/read/mtv",
+    "indices:data/read/scroll",
+    "indices:admin/aliases",
+    "indices:admin/resize",
+    "indices:admin/rollover",
+    "indices:admin/plugins/replication/index/start",
+    "cluster:admin/snapshot/restore",
+    "cluster:admin/plugins/archive/restore",
+    "cluster:admin/scripts/painless/execute",
+];
+
 /// The `_cat` tables that OpenSearch builds without the cluster state.
 const STATELESS_TABLES: [&str; 5] = ["aliases", "count", "health", "recovery", "tasks"];
 
@@ -69,6 +87,11 @@ pub(super) fn checks_itself(path: &str, action: &str) -> bool {
 }
 
 impl Needs {
+    /// Whether the action of the route checks indices that the guard does not see.
+    pub(super) fn are_incomplete(&self, action: &str) -> bool {
+        self.reach == Reach::Some || ABOUT_OTHER_INDICES.contains(&action)
+    }
+
     /// Returns the permissions that a route requires. Wildcards are narrowed only for routes that accept `expand_wildcards`, because only
     /// those are known to resolve their indices in a way that allows it.
     pub(super) fn of(path: &str, action: &'static str, takes_wildcards: bool) -> Self {
