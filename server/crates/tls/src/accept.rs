@@ -1,5 +1,6 @@
 //! The server's side of a handshake.
 
+use super::admission::Admission;
 use super::trust::Side;
 use super::{Chain, PeerCertificate, Stream, Tls};
 use std::io;
@@ -42,10 +43,12 @@ impl Tls {
                 send_https_hint(socket).await;
                 return Err(io::Error::other("plain HTTP was sent to the HTTPS port"));
             }
-            let acceptor = TlsAcceptor::from(Arc::clone(&loaded.load().server));
-            let stream = acceptor.accept(socket).await?;
-            let peer = client_chain(stream.get_ref().1).map(|chain| PeerCertificate { subject_dn: chain.leaf.subject_dn });
-            Ok((Stream::encrypted(TlsStream::Server(stream)), peer))
+            let loaded = loaded.load_full();
+            let stream = TlsAcceptor::from(Arc::clone(&loaded.server)).accept(socket).await?;
+            let chain = client_chain(stream.get_ref().1);
+            let peer = chain.as_ref().map(|chain| PeerCertificate { subject_dn: chain.leaf.subject_dn.clone() });
+            let admission = chain.map(|chain| Admission::new(chain, loaded));
+            Ok((Stream::accepted(TlsStream::Server(stream), admission), peer))
         };
         clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(handshake_timeout_error()))
     }
@@ -61,10 +64,12 @@ impl Tls {
                 let stream = if self.is_dual_mode() { Stream::tolerated(socket, &self.dual_mode) } else { Stream::plain(socket) };
                 return Ok((stream, Caller::Plain));
             }
-            let acceptor = TlsAcceptor::from(Arc::clone(&self.transport.load().server));
-            let stream = acceptor.accept(socket).await?;
-            let caller = client_chain(stream.get_ref().1).map_or(Caller::Anonymous, |chain| Caller::Certified(Box::new(chain)));
-            Ok::<_, io::Error>((Stream::encrypted(TlsStream::Server(stream)), caller))
+            let loaded = self.transport.load_full();
+            let stream = TlsAcceptor::from(Arc::clone(&loaded.server)).accept(socket).await?;
+            let chain = client_chain(stream.get_ref().1);
+            let caller = chain.clone().map_or(Caller::Anonymous, |chain| Caller::Certified(Box::new(chain)));
+            let admission = chain.map(|chain| Admission::new(chain, loaded));
+            Ok::<_, io::Error>((Stream::accepted(TlsStream::Server(stream), admission), caller))
         };
         clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(handshake_timeout_error()))
     }

@@ -9,6 +9,7 @@
 #![warn(missing_docs)]
 
 mod accept;
+mod admission;
 mod advice;
 mod authority;
 mod certificate;

@@ -11,7 +11,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use tandem_common::env::{clock, fs};
 use tandem_common::settings::catalogue::{ALLOW_DEMO_CERTIFICATES, HTTP_CLIENT_AUTH, HTTP_TRUSTED};
 use tandem_common::{Error, Result};
@@ -27,6 +27,8 @@ pub(crate) struct Loaded {
     /// The node's own certificate.
     pub(crate) leaf: Description,
     pub(crate) trusted: Vec<CertificateDer<'static>>,
+    /// What the next reload has brought. Open connections find it here.
+    pub(crate) successor: OnceLock<Arc<Loaded>>,
 }
 
 /// Loads and checks the certificates of `port`. Blocks.
@@ -50,7 +52,7 @@ pub(crate) fn load(port: Port, options: &Options, authority: Option<&Authority>)
     };
     let leaf = check(port, options, &own, &trusted).map_err(|why| refused(&format!("the {} certificate", port.as_str()), &why))?;
     let server = server_config(port, options, &own, &trusted)?;
-    Ok(Loaded { server: Arc::new(server), own, leaf, trusted })
+    Ok(Loaded { server: Arc::new(server), own, leaf, trusted, successor: OnceLock::new() })
 }
 
 /// A hash of the files of `port`, which changes when they do, and when a certificate in them becomes valid. Blocks.

@@ -6,7 +6,7 @@ use super::port::{self, Loaded};
 use super::{Authority, Chain, Description, Folder, Options, Port, RemoteCertificates, read_certificates};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::NODES_DN;
@@ -34,6 +34,7 @@ pub struct Tls {
     first_stamps: Vec<(Port, String)>,
     /// When a refused node was last logged, in epoch milliseconds.
     refusal_logged: AtomicI64,
+    transport_reloads: AtomicU64,
 }
 
 impl Tls {
@@ -53,7 +54,17 @@ impl Tls {
         };
         let dual_mode = Arc::new(AtomicBool::new(dual_mode));
         let authority = ArcSwapOption::new(authority.map(Arc::new));
-        Ok(Self { options, transport, http, dual_mode, authority, folder, first_stamps, refusal_logged: AtomicI64::new(0) })
+        Ok(Self {
+            options,
+            transport,
+            http,
+            dual_mode,
+            authority,
+            folder,
+            first_stamps,
+            refusal_logged: AtomicI64::new(0),
+            transport_reloads: AtomicU64::new(0),
+        })
     }
 
     /// Whether the REST port uses TLS.
@@ -161,12 +172,22 @@ impl Tls {
             let before = slot.load_full();
             let loaded = Arc::new(port::load(port, &self.options, self.authority().as_deref())?);
             if Arc::ptr_eq(&slot.compare_and_swap(&before, Arc::clone(&loaded)), &before) {
+                before.successor.get_or_init(|| Arc::clone(&loaded));
                 break loaded;
             }
         };
+        if port == Port::Transport {
+            self.transport_reloads.fetch_add(1, Ordering::Release);
+        }
         let until = tandem_common::units::iso_time(loaded.leaf.not_after_millis);
         log::info!(port = port.as_str(), subject = loaded.leaf.subject_dn, until, "a new certificate is in use");
         Ok(())
+    }
+
+    /// How often the certificates of the transport port have changed. A caller then opens new connections, because its peers close the old
+    /// ones once they no longer trust their CA.
+    pub fn transport_reloads(&self) -> u64 {
+        self.transport_reloads.load(Ordering::Acquire)
     }
 
     /// Reloads changed files, and renews a generated certificate when a third of its lifetime is left. Never ends.

@@ -1,5 +1,6 @@
 //! A connection with or without TLS.
 
+use super::admission::Admission;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -17,6 +18,8 @@ enum Kind {
     /// A plain connection that is usable only while the dual mode flag is true.
     Tolerated(TcpStream, Arc<AtomicBool>),
     Encrypted(Box<TlsStream<TcpStream>>),
+    /// An accepted connection that is usable only while the CA of the client's certificate is trusted.
+    Certified(Box<TlsStream<TcpStream>>, Box<Admission>),
 }
 
 trait Io: AsyncRead + AsyncWrite + Unpin {}
@@ -38,11 +41,19 @@ impl Stream {
         Self(Kind::Encrypted(Box::new(stream)))
     }
 
+    /// An accepted connection, with the client's certificate if it has shown one.
+    pub(crate) fn accepted(stream: TlsStream<TcpStream>, admission: Option<Admission>) -> Self {
+        match admission {
+            Some(admission) => Self(Kind::Certified(Box::new(stream), Box::new(admission))),
+            None => Self::encrypted(stream),
+        }
+    }
+
     /// Returns the socket below any encryption.
     pub fn socket_mut(&mut self) -> &mut TcpStream {
         match &mut self.0 {
             Kind::Plain(socket) | Kind::Tolerated(socket, _) => socket,
-            Kind::Encrypted(stream) => stream.get_mut().0,
+            Kind::Encrypted(stream) | Kind::Certified(stream, _) => stream.get_mut().0,
         }
     }
 
@@ -56,6 +67,12 @@ impl Stream {
                 socket
             }
             Kind::Encrypted(stream) => &mut **stream,
+            Kind::Certified(stream, admission) => {
+                if admission.is_withdrawn() {
+                    return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "the CA of the client is no longer trusted"));
+                }
+                &mut **stream
+            }
         };
         Ok(Pin::new(io))
     }
@@ -87,7 +104,7 @@ impl AsyncWrite for Stream {
     fn is_write_vectored(&self) -> bool {
         match &self.0 {
             Kind::Plain(socket) | Kind::Tolerated(socket, _) => socket.is_write_vectored(),
-            Kind::Encrypted(stream) => stream.is_write_vectored(),
+            Kind::Encrypted(stream) | Kind::Certified(stream, _) => stream.is_write_vectored(),
         }
     }
 }

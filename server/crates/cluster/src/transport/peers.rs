@@ -62,7 +62,21 @@ struct Inner {
     distrusts_stored: bool,
     /// Each with the processes that the cluster state had at its address when it was created.
     channels: BTreeMap<(String, Purpose), (Channel, Vec<SessionId>)>,
+    /// [`Tls::transport_reloads`] when the channels were created.
+    certificate_reloads: u64,
     state: Option<watch::Receiver<Arc<ClusterState>>>,
+}
+
+impl Inner {
+    /// Lets new calls use this node's new certificate. Running calls end on their old connections.
+    fn renew_channels_after_reload(&mut self) {
+        let Dialer::Node(tls) = &self.dialer else { return };
+        let reloads = tls.transport_reloads();
+        if reloads != self.certificate_reloads {
+            self.certificate_reloads = reloads;
+            self.channels.clear();
+        }
+    }
 }
 
 type Outcome<A> = std::result::Result<tonic::Response<A>, tonic::Status>;
@@ -133,6 +147,7 @@ impl Peers {
     /// member gets a new channel for documents. The other channels are called until they answer, and must not break off at a join.
     fn channel(&self, address: &str, purpose: Purpose) -> Result<(Channel, Identity)> {
         let mut inner = self.inner.lock();
+        inner.renew_channels_after_reload();
         let state = inner.state.as_ref().filter(|_| purpose == Purpose::Documents).map(|state| Arc::clone(&state.borrow()));
         let members = state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.transport_address == address);
         let sessions: Vec<SessionId> = members.map(|node| node.session).collect();
