@@ -28,7 +28,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn a_weak_initial_password_is_refused_and_a_generated_one_is_shown_once_and_can_be_reset() {
+fn a_weak_initial_password_is_refused_and_a_generated_one_stays_out_of_the_log_and_can_be_reset() {
     let mut node = TestNode::new(NODE, "first-password", "first-password-1", Vec::new());
     node.secure();
     node.set_variable("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "Passw0rd123");
@@ -39,7 +39,7 @@ fn a_weak_initial_password_is_refused_and_a_generated_one_is_shown_once_and_can_
 
     node.set_variable("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "");
     node.spawn();
-    eventually(LIMIT, "the password is shown", || node.log().contains("shown only now"));
+    eventually(LIMIT, "the password is made", || node.log().contains("The password of the user admin"));
     let file = node.data().join("security/admin-password");
     let password = fs::read_to_string(&file).unwrap().trim().to_owned();
     assert_eq!((mode(&file), mode(&node.data())), (0o600, 0o700));
@@ -47,8 +47,10 @@ fn a_weak_initial_password_is_refused_and_a_generated_one_is_shown_once_and_can_
     node.spawn();
     let signs_in = |password: &str| node.client_as("admin", password).json("GET", "/", None).is_ok_and(|(status, _)| status == 200);
     eventually(LIMIT, "the password works after a restart", || signs_in(&password));
-    assert_eq!(node.log().matches(&password).count(), 1);
+    assert!(!node.log().contains(&password));
 
+    let other = json!({"password": "marker-Tulip-47", "opendistro_security_roles": ["all_access"]});
+    node.client_as("admin", &password).must(201, "PUT", &api("internalusers/other"), Some(&other));
     node.client_as("admin", &password).must(200, "DELETE", &api("internalusers/admin"), None);
     let new = security(&node, &["reset-password", "--data", node.data().to_str().unwrap()]);
     assert!(signs_in(new.trim()) && !signs_in(&password));

@@ -5,7 +5,7 @@
 
 use super::transfer;
 use crate::Services;
-use std::io::Write as _;
+use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -127,15 +127,19 @@ async fn propose(services: &Services, slot: &mut Option<Seed>) -> Result<Option<
     Ok(services.cluster.submit(&context, command).await?.security.clone())
 }
 
-/// Prints the password if this node's proposal won. Otherwise warns about the security files that differ from the cluster's configuration.
+/// Tells of the password if this node's proposal won. Otherwise warns about the security files that differ from the cluster's configuration.
 fn finish(settings: &Settings, folder: &Path, document: &SecurityDocument, seed: Option<Seed>) -> Result<()> {
     let data = data_path(settings);
     let file = data.join(tandem_tls::PASSWORD_FILE);
     let has_won = seed.as_ref().is_some_and(|seed| seed.document.salt == document.salt);
     match seed.and_then(|seed| seed.generated_password) {
         Some(password) if has_won => {
-            let text =
-                format!("\n  The password of the user {ADMIN} is {password}\n  It is shown only now, and kept in {}\n\n", file.display());
+            // Under systemd or Docker, standard output is the log, which is kept and shipped.
+            let text = if std::io::stdout().is_terminal() {
+                format!("\n  The password of the user {ADMIN} is {password}\n  It is shown only now, and kept in {}\n\n", file.display())
+            } else {
+                format!("\n  The password of the user {ADMIN} is in {}\n\n", file.display())
+            };
             let _ = std::io::stdout().lock().write_all(text.as_bytes());
         }
         Some(_) => fs::remove_file_if_exists(&file)?,
