@@ -41,8 +41,8 @@ impl Server {
         container::explain_loopback(&config, http.bound);
         // Drop root only after binding, because the ports may be privileged.
         container::leave_root(&config).await?;
-        let (mut config, inviter) = Box::pin(security::prepare(config, &http, &transport)).await?;
-        let hosts = Hosts::of(&mut config, http.bound);
+        let (config, inviter) = Box::pin(security::prepare(config, &http, &transport)).await?;
+        let hosts = Hosts::of(&config, http.bound);
         let addresses = Addresses { http: http.published, transport: transport.published.clone() };
         let node = Node::open(config.clone(), addresses).await?;
         let (rest_tasks, transport_tasks) = (Tasks::new(), Tasks::new());

@@ -121,12 +121,6 @@ impl Config {
             SettingValue::One("false".into());
     }
 
-    /// Records that the node answers under every host name.
-    pub fn allow_any_host(&mut self) {
-        let key = tandem_common::settings::catalogue::HTTP_ALLOWED_HOSTS.key;
-        self.entries.insert(key.to_owned(), (SettingValue::One("*".into()), Origin::Default));
-    }
-
     /// Records that the node has TLS but no users.
     pub fn without_sign_in(&mut self) {
         self.entries.remove(SECURITY_DISABLED.key);

@@ -9,8 +9,8 @@ use http::request::Parts;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use tandem_common::env::{fs, net};
+use tandem_common::pattern;
 use tandem_common::settings::catalogue::{HTTP_ALLOWED_HOSTS, SECURITY_DISABLED};
-use tandem_common::{log, pattern};
 use tandem_config::Config;
 use tandem_tls::Port;
 
@@ -27,23 +27,12 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Decides for a node whose REST port is `bound`. If an upgrade leaves every name allowed, `config` then shows that.
-    pub fn of(config: &mut Config, bound: SocketAddr) -> Self {
-        let relies_on_loopback = bound.ip().is_loopback() && SECURITY_DISABLED.get(&*config);
+    /// Decides for a node whose REST port is `bound`.
+    pub fn of(config: &Config, bound: SocketAddr) -> Self {
+        let relies_on_loopback = bound.ip().is_loopback() && SECURITY_DISABLED.get(config);
         // With HTTPS, the browser compares the name with the certificate.
         let is_rebindable = relies_on_loopback && !config.tls.as_ref().is_some_and(|tls| tls.is_https());
-        let listed = match HTTP_ALLOWED_HOSTS.explicit(&*config) {
-            Some(listed) => Some(listed),
-            None if is_rebindable && config.is_upgraded => {
-                log::warn!(
-                    "this node answers under any host name, as before the upgrade, so a web page can reach it by DNS rebinding. Set \
-                     [{HTTP_ALLOWED_HOSTS}] to the names that its proxies use, or to localhost"
-                );
-                config.allow_any_host();
-                None
-            }
-            None => is_rebindable.then(Vec::new),
-        };
+        let listed = HTTP_ALLOWED_HOSTS.explicit(config).or_else(|| is_rebindable.then(Vec::new));
         let allowed = listed.map(|listed| listed.into_iter().chain(own_names(config)).map(|name| name_of(&name)).collect());
         Self { allowed, relies_on_loopback }
     }
