@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { fromCurl, toCurl } from "../src/devtools/curl.js";
 import { withEntry } from "../src/devtools/history.js";
 import { parse, print, RequestError, reformat, selected, toHttp } from "../src/devtools/language.js";
+import { load, save } from "../src/devtools/tabs.js";
 
 const sent = (text) => parse(text).map(toHttp);
 const reformatted = (text) => reformat(text, parse(text)[0]);
@@ -165,4 +166,27 @@ test("the history is bounded, has no duplicates and keeps no password", () => {
   assert.deepEqual(withEntry(history, { text: "GET 1" }).slice(0, 3), [{ text: "GET 1" }, { text: "GET 0" }, { text: "GET 2" }]);
   const [first, ...rest] = withEntry(history, { text: 'PUT user\n{"password": "hunter2"}' });
   assert.deepEqual([first.text, rest.length], ["PUT user\n# The body is not kept: it may hold a secret.", 499]);
+});
+
+test("the storage of the tabs keeps no secret, and the window does", (context) => {
+  const items = new Map();
+  const storage = { getItem: (key) => items.get(key) ?? null, setItem: (key, value) => items.set(key, value) };
+  Object.defineProperty(globalThis, "localStorage", { value: storage, configurable: true });
+  context.after(() => delete globalThis.localStorage);
+  const bodies = [
+    '{"password": "hunter2", "description": "kept"}',
+    '{"current_password":"a \\" hunter2"}',
+    '{"key": """hunter2\n"""}',
+    '[{"op": "add", "path": "/ann/password", "value": "hunter2"}]',
+    '{"zip_code": "kept", "password": "hunter2',
+  ];
+  const tabs = bodies.map((text, id) => ({ id: `${id}`, title: "", text }));
+  const assertRedacted = (key) => assert.deepEqual(items.get(`tandem.${key}`).match(/hunter2|"kept/g), ['"kept', '"kept']);
+  save("new", tabs);
+  assertRedacted("new");
+  assert.deepEqual(load("new"), tabs);
+
+  items.set("tandem.old", JSON.stringify(tabs));
+  assert.deepEqual(load("old"), tabs);
+  assertRedacted("old");
 });

@@ -105,8 +105,15 @@ function PlanView({ plan }) {
 export function SnapshotDialog({ cluster, repository, snapshot, onClose }) {
   const [indices, setIndices] = useState("");
   const [prefix, setPrefix] = useState("restored-");
+  const [key, setKey] = useState("");
   const restore = async () => {
-    const body = { indices: listOf(indices), include_aliases: false, include_global_state: false, ...renaming(prefix) };
+    const body = {
+      indices: listOf(indices),
+      include_aliases: false,
+      include_global_state: false,
+      key: key || undefined,
+      ...renaming(prefix),
+    };
     await cluster.post(path`/_snapshot/${repository}/${snapshot}/_restore`, body);
     toast("The restore has begun. The Indices page shows how far it is");
   };
@@ -117,9 +124,12 @@ export function SnapshotDialog({ cluster, repository, snapshot, onClose }) {
       </Field>
       <Field
         label="Prefix"
-        hint="For each name. A closed index of the resulting name is replaced. Roles, document rules and masks go by the new name."
+        hint="For each name. A closed index of the resulting name is replaced. Roles go by the new name, and the document and field rules of the original stay."
       >
         <input type="text" value={prefix} onInput={(event) => setPrefix(event.currentTarget.value)} />
+      </Field>
+      <Field label="Key" hint="The text of the key file, for a snapshot that is encrypted with another key than this cluster's archive.">
+        <input type="password" autocomplete="off" value={key} onInput={(event) => setKey(event.currentTarget.value)} />
       </Field>
     </FormDialog>
   );

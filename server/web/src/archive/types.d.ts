@@ -49,6 +49,7 @@ export type Event = {
 };
 
 export type Snapshot = {
+  tandem?: { key_id: string };
   snapshot: string;
   state: string;
   indices: string[];

@@ -1,13 +1,12 @@
 // The requests that a user has sent from this browser, the newest first.
 
 import { store, stored } from "../lib/hooks.js";
+import { withoutSecrets } from "./secrets.js";
 
 const ENTRIES_MAX = 500;
 /** The history shares the browser's storage with the tabs, which matter more. */
 const CHARS_MAX = 1_000_000;
 const ENTRY_CHARS_MAX = 50_000;
-/** A body that matches is not kept. */
-const SECRET = /"[^"]*(password|secret|hash|token|_key|authorization|code)"\s*:\s*"/i;
 
 const keyOf = (user = "") => `console.history.${user}`;
 
@@ -21,7 +20,8 @@ export function clearHistory(user) {
 
 /** Returns the history with `entry` first, within its limits. */
 export function withEntry(history, entry) {
-  const why = (SECRET.test(entry.text) && "it may hold a secret") || (entry.text.length > ENTRY_CHARS_MAX && "it is too long");
+  const hasSecret = withoutSecrets(entry.text) !== entry.text;
+  const why = (hasSecret && "it may hold a secret") || (entry.text.length > ENTRY_CHARS_MAX && "it is too long");
   const text = why ? `${entry.text.split("\n")[0].slice(0, ENTRY_CHARS_MAX)}\n# The body is not kept: ${why}.` : entry.text;
   let chars = 0;
   const fits = (one) => {

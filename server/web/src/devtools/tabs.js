@@ -2,6 +2,7 @@
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { store, stored } from "../lib/hooks.js";
+import { withoutSecrets } from "./secrets.js";
 
 const WELCOME = `# Ctrl+Enter sends the request under the cursor, or all that are selected.
 # Ctrl+Space completes. A pasted curl command becomes a request.
@@ -24,10 +25,27 @@ function newTab(tabs, fields) {
   return { id: Math.random().toString(36).slice(2), title: `Tab ${number}`, text: "", ...fields };
 }
 
-function load(key) {
+/** The tabs that this window has saved last, with their secrets, by the key of their storage. */
+const unredacted = new Map();
+
+/** Reads the stored tabs. One that has not changed since this window saved it has its secrets back. */
+export function load(key) {
   const isTab = (tab) => [tab?.id, tab?.title, tab?.text].every((part) => typeof part === "string");
   const tabs = [stored(key, [])].flat().filter(isTab);
-  return tabs.length > 0 ? tabs : [newTab([], { id: "first", text: WELCOME })];
+  // Earlier releases stored the secrets too.
+  if (tabs.some((tab) => withoutSecrets(tab.text) !== tab.text)) save(key, tabs);
+  const withSecrets = (tab) => {
+    const own = unredacted.get(key)?.find(({ id }) => id === tab.id);
+    return own && withoutSecrets(own.text) === tab.text ? { ...tab, text: own.text } : tab;
+  };
+  return tabs.length > 0 ? tabs.map(withSecrets) : [newTab([], { id: "first", text: WELCOME })];
+}
+
+/** Stores the tabs without their secrets, because the storage outlasts the sign-in. Returns false if it refuses. */
+export function save(key, tabs) {
+  unredacted.set(key, tabs);
+  const redacted = tabs.map((tab) => ({ ...tab, text: withoutSecrets(tab.text) }));
+  return store(key, redacted);
 }
 
 /** Returns the tabs, each `{id, title, text, savedAs}`, and what can be done with them. `isKept` is false while the storage refuses. */
@@ -48,7 +66,7 @@ export function useTabs(user = "") {
   }, [key]);
   const set = (tabs) => {
     latest.current = tabs;
-    setState({ tabs, isKept: store(key, tabs) });
+    setState({ tabs, isKept: save(key, tabs) });
   };
   const select = (id) => {
     setCurrentId(id);

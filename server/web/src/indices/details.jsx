@@ -4,15 +4,17 @@
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
 import { bytes, count, plural } from "../lib/format.js";
-import { useCurrent } from "../lib/hooks.js";
+import { useAction, useCurrent } from "../lib/hooks.js";
 import { href } from "../lib/router.js";
-import { Badge, Dialog, ErrorNote, Field, FormDialog, Note, Scroll, toast } from "../ui/index.js";
+import { Badge, Button, Dialog, ErrorNote, Field, FormDialog, Note, Scroll, toast } from "../ui/index.js";
 import { Alter } from "./alter.jsx";
 import { remove } from "./list.js";
 
 /** @import { Member, Row } from "./types.js" */
 
 /** @typedef {{cluster: Member, row: Row, onClose: () => void}} Props */
+
+const RULES_OF = "index.plugins.security.rules_of";
 
 /** @param {{row: Row}} props */
 export function Health({ row: { health, status } }) {
@@ -48,6 +50,7 @@ export function Details({ cluster, row, onClose }) {
             <Badge tone={protection.tone}>{protection.word}</Badge> {protection.detail}
           </dd>
         </dl>
+        <InheritedRules {...{ cluster, index }} />
         {row.status === "open" && <a href={href("search", { index })}>Search its documents</a>}
         {row.status === "open" && <Alter cluster={cluster} row={row} />}
         <Part {...{ cluster, index }} title="Aliases" route="_alias?local=true" field="aliases" />
@@ -55,6 +58,38 @@ export function Details({ cluster, row, onClose }) {
         <Part {...{ cluster, index }} title="Settings" route="_settings?flat_settings=true&local=true" field="settings" />
       </div>
     </Dialog>
+  );
+}
+
+/** @param {{cluster: Member, index: string}} props */
+function InheritedRules({ cluster, index }) {
+  const target = path`/${index}/_settings`;
+  const { data } = useCurrent((signal) => cluster.get(`${target}/${RULES_OF}?flat_settings=true&local=true`, { signal }), [index]);
+  const [step, setStep] = useState("shown");
+  const lift = useAction(async () => {
+    await cluster.put(target, { [RULES_OF]: null });
+    setStep("lifted");
+    toast(`Only the rules on ${index} itself apply to it now`);
+  });
+  /** @type {string[]} */
+  const sources = [data?.[index]?.settings?.[RULES_OF] ?? []].flat();
+  if (sources.length === 0 || step === "lifted") return null;
+  return (
+    <div class="stack">
+      <Note>This is a copy. The document and field rules of {sources.map((source) => source.split("|")[0]).join(", ")} apply to it.</Note>
+      <ErrorNote error={lift.error} />
+      <div class="row">
+        {step === "shown" ? (
+          <Button small onClick={() => setStep("asked")}>
+            Lift the rules…
+          </Button>
+        ) : (
+          <Button small kind="danger" onClick={() => lift.run()}>
+            Show all of it to whoever may read {index}
+          </Button>
+        )}
+      </div>
+    </div>
   );
 }
 

@@ -27,7 +27,10 @@ export const linesOf = (text = "") =>
  * @param {Record<string, unknown>} after
  */
 export function patchOf(before, after) {
-  const changed = Object.entries(after).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(before[key] ?? ""));
+  // The cluster would drop former users from `tandem` if the patch listed them in `users` and left that out.
+  const changed = Object.entries(after).filter(
+    ([key, value]) => key === "tandem" || JSON.stringify(value) !== JSON.stringify(before[key] ?? ""),
+  );
   return changed.map(([key, value]) => ({ op: "add", path: `/${key}`, value }));
 }
 
@@ -103,6 +106,10 @@ export function mappedRoles(name, user, mappings) {
   const has = (role) => user.backend_roles.includes(role);
   return Object.keys(mappings).filter((role) => {
     const { users, backend_roles, and_backend_roles: all } = mappings[role];
-    return users.includes(name) || users.includes("*") || backend_roles.some(has) || (all.length > 0 && all.every(has));
+    const isNamed = users.includes(name) && !mappings[role].tandem?.former_users.includes(name);
+    return isNamed || users.includes("*") || backend_roles.some(has) || (all.length > 0 && all.every(has));
   });
 }
+
+/** @param {User} user */
+export const isDisabled = (user) => user.attributes?.enabled?.toLowerCase() === "false";

@@ -10,9 +10,9 @@ import { actionsOf, knownActions, unknownActionsWarning } from "./actions.js";
 import { Lines, PermissionFields } from "./fields.jsx";
 import { API, describePermissions, entryPath, labelled, linesOf, permissionsOf, saveEdit } from "./model.js";
 
-/** @import { Mapping, Role, SecuredMember, Values } from "./types.js" */
+/** @import { Mapping, MappingLists, Role, SecuredMember, Values } from "./types.js" */
 
-/** @type {[keyof Mapping, string][]} */
+/** @type {[keyof MappingLists, string][]} */
 const MAPPING_LISTS = [
   ["users", "Users"],
   ["backend_roles", "Any of the backend roles"],
@@ -51,6 +51,7 @@ export function Roles({ cluster }) {
   const entryOf = ([name, role]) => {
     const mapping = mapped.get(name);
     const holders = labelled(Object.fromEntries(MAPPING_LISTS.map(([key, label]) => [`Mapped to ${label.toLowerCase()}`, mapping?.[key]])));
+    const former = labelled({ "Not for new internal users named": mapping?.tandem?.former_users });
     const warning = role.static ? undefined : unknownActionsWarning(actionsOf(role), known);
     const actions = (
       <>
@@ -73,7 +74,7 @@ export function Roles({ cluster }) {
     return {
       name,
       badge: role.static ? <Badge>built in</Badge> : warning && <Badge tone="warn">unknown action</Badge>,
-      lines: [warning, role.description, ...describePermissions(role), ...holders],
+      lines: [warning, role.description, ...describePermissions(role), ...holders, ...former],
       actions,
     };
   };
@@ -120,10 +121,12 @@ function RoleDialog({ cluster, name = "", role, onClose }) {
 
 /** @param {{cluster: SecuredMember, name: string, mapping?: Mapping, onClose: () => void}} props */
 function MappingDialog({ cluster, name, mapping, onClose }) {
+  const former = mapping?.tandem?.former_users ?? [];
   /** @param {Values} values */
   const save = async (values) => {
     const body = Object.fromEntries(MAPPING_LISTS.map(([key]) => [key, linesOf(values[key])]));
-    await saveEdit(cluster, "rolesmapping", name, mapping, body);
+    const stated = former.length > 0 ? { tandem: { former_users: former.filter((user) => !values[`renew.${user}`]) } } : {};
+    await saveEdit(cluster, "rolesmapping", name, mapping, { ...body, ...stated });
     toast("Saved the mapping");
   };
   return (
@@ -131,6 +134,12 @@ function MappingDialog({ cluster, name, mapping, onClose }) {
       <p>Whoever matches one of these lists gets the role, including users of LDAP or single sign-on.</p>
       {MAPPING_LISTS.map(([key, label]) => (
         <Lines key={key} label={label} name={key} items={mapping?.[key]} />
+      ))}
+      {former.map((user) => (
+        <label key={user} class="check">
+          <input type="checkbox" name={`renew.${user}`} />
+          The listed user {user} was deleted. Give the role to a new internal user of that name
+        </label>
       ))}
     </FormDialog>
   );

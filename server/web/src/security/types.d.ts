@@ -8,7 +8,12 @@ export type SecuredMember = Member & {
   call(method: string, target: string, body: unknown): Promise<unknown>;
 };
 export type Values = Record<string, string>;
-export type User = { opendistro_security_roles: string[]; backend_roles: string[]; description?: string };
+export type User = {
+  opendistro_security_roles: string[];
+  backend_roles: string[];
+  attributes?: Record<string, string>;
+  description?: string;
+};
 export type IndexPermission = {
   index_patterns: string[];
   allowed_actions: string[];
@@ -17,7 +22,8 @@ export type IndexPermission = {
   masked_fields?: string[];
 };
 export type Role = { cluster_permissions: string[]; index_permissions: IndexPermission[]; description?: string; static?: boolean };
-export type Mapping = { users: string[]; backend_roles: string[]; and_backend_roles: string[]; hosts: string[] };
+export type MappingLists = { users: string[]; backend_roles: string[]; and_backend_roles: string[]; hosts: string[] };
+export type Mapping = MappingLists & { tandem?: { former_users: string[] } };
 export type Token = {
   id: string;
   name: string;

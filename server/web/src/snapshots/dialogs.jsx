@@ -61,7 +61,7 @@ export function TakeDialog({ cluster, repository, onClose }) {
         <input type="checkbox" name="metadata" defaultChecked />
         Include cluster metadata, such as templates and pipelines
       </label>
-      <small>The key of the archive does not encrypt snapshots.</small>
+      <small>In the repository of an encrypted archive, the snapshot is encrypted with the same key.</small>
     </FormDialog>
   );
 }

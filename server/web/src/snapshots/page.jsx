@@ -75,13 +75,14 @@ function Snapshots({ cluster, repository, canWrite }) {
   const snapshots = data?.snapshots;
   const isRunning = snapshots?.some(({ state }) => state === "IN_PROGRESS");
   useEffect(() => setEvery(isRunning ? RUNNING_POLL_MILLIS : IDLE_POLL_MILLIS), [isRunning]);
-  const entries = snapshots?.toReversed().map(({ snapshot, state, indices, start_time_in_millis: start, failures }) => ({
+  const entries = snapshots?.toReversed().map(({ snapshot, state, indices, start_time_in_millis: start, failures, tandem }) => ({
     name: snapshot,
     badge: (
       <Badge tone={state === "SUCCESS" ? "ok" : state === "IN_PROGRESS" ? "info" : "warn"}>{state.toLowerCase().replace("_", " ")}</Badge>
     ),
     lines: [
       `${dateTime(start)}, ${plural(indices.length, "index", "indices")}`,
+      tandem?.key_id && `Encrypted with the key ${tandem.key_id}`,
       failures?.[0] && `${failures[0].index}: ${failures[0].reason}`,
     ],
     actions: (
