@@ -7,7 +7,7 @@ use tandem_api::alter::AlterRequest;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{CREATION_DATE, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, PROVIDED_NAME, scope_of};
 use tandem_common::settings::{SettingScope, SettingValue};
-use tandem_common::{Error, Result, Settings, pattern};
+use tandem_common::{Error, Result, Settings};
 use tandem_state::alter::{BLOCKS_PREFIX, staged_name};
 use tandem_state::command::CreateIndex;
 use tandem_state::{ClusterState, IndexMetadata};

@@ -8,10 +8,10 @@ use tandem_common::Settings;
 use tandem_common::env::fs;
 use tandem_common::settings::catalogue::{DATA_PATH, REPOSITORY_PATHS};
 
-/// The extensions of passwords, keys and configuration files. No setting names the files that only the command line reads.
+/// The extensions of passwords and keys. No setting names the files that only the command line reads.
 const EXTENSIONS: [&str; 9] = ["password", "token", "secret", "key", "pem", "p12", "pfx", "jks", "keystore"];
-/// The files and folders with these names are private wherever they are.
-const NAMES: [&str; 3] = ["opensearch.yml", "opensearch-security", ".env"];
+/// The files and folders of the configuration folder that configure the node or its container.
+const CONFIGURATION: [&str; 4] = ["opensearch.yml", "opensearch-security", "config/opensearch-security", ".env"];
 /// The folders of the data directory with secrets or documents. Word lists may lie beside them.
 const DATA_FOLDERS: [&str; 7] = ["raft", "security", "tls", "indices", "dropped", "dangling", "tasks"];
 /// The ends of the keys of the node settings that name a file with a secret.
@@ -29,9 +29,10 @@ impl PrivateFiles {
     pub fn new(settings: &Settings, folder: &Path, config_file: Option<&Path>) -> Self {
         let data = resolved(Path::new(&DATA_PATH.get(settings)));
         let mut paths: Vec<PathBuf> = DATA_FOLDERS.iter().map(|name| data.join(name)).collect();
+        paths.extend(CONFIGURATION.iter().map(|name| resolved(&folder.join(name))));
         paths.extend(config_file.map(resolved));
-        for (key, value) in settings.iter() {
-            if let Some(file) = value.text().filter(|file| !file.is_empty())
+        for (key, _) in settings.iter() {
+            if let Some(file) = settings.text(key).filter(|file| !file.is_empty())
                 && SECRET_SETTINGS.iter().any(|end| key.ends_with(end))
             {
                 // Some are relative to the configuration folder, and others to the working directory.
@@ -50,8 +51,7 @@ impl PrivateFiles {
     pub(crate) fn contains(&self, file: &Path) -> bool {
         let has_private_extension =
             file.extension().is_some_and(|extension| EXTENSIONS.iter().any(|other| extension.eq_ignore_ascii_case(other)));
-        let has_private_name = file.iter().any(|part| NAMES.iter().any(|name| part == *name));
-        has_private_extension || has_private_name || self.paths.iter().any(|path| file.starts_with(path))
+        has_private_extension || self.paths.iter().any(|path| file.starts_with(path))
     }
 }
 

@@ -63,6 +63,7 @@ fn passwords_in(matches: &ArgMatches) -> Vec<String> {
     passwords
 }
 
+/// A name that begins with `TANDEM_` would be read as a setting.
 fn variable(position: usize) -> String {
-    format!("TANDEM_HIDDEN_ARGUMENT_{position}")
+    format!("_TANDEM_HIDDEN_ARGUMENT_{position}")
 }

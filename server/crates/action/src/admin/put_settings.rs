@@ -91,7 +91,8 @@ pub fn check(
 
 /// Whether the changes give an index other sources of document and field rules. Tools send back the settings that they have read.
 fn changes_inherited_rules(changes: &Settings, indices: &[Arc<IndexMetadata>]) -> bool {
-    let Some(value) = changes.get(RULES_OF.key) else { return false };
+    // `get` would pass over a `null`.
+    let Some((_, value)) = changes.iter().find(|(key, _)| *key == RULES_OF.key) else { return false };
     indices.iter().any(|index| index.settings.get(RULES_OF.key).unwrap_or(&SettingValue::Null) != value)
 }
 

@@ -82,7 +82,7 @@ impl ResizeRequest {
             (own.has_below("index.sort"), "can't override index sort when resizing an index"),
             (own.get(ROUTING_PARTITION_SIZE.key).is_some(), "cannot provide a routing partition size value when resizing an index"),
             (own.get(INDEX_KNN.key).is_some(), "can't override index.knn when resizing an index"),
-            (own.get(RULES_OF.key).is_some(), "can't override index.plugins.security.rules_of when resizing an index"),
+            (own.iter().any(|(key, _)| key == RULES_OF.key), "can't override index.plugins.security.rules_of when resizing an index"),
             (self.kind == ResizeKind::Split && !has_shards, "index.number_of_shards is required for split operations"),
             (bytes.is_some() && !is_shrink, "Unsupported parameter [max_shard_size]"),
             (bytes.is_some() && is_shrink && has_shards, "Cannot set max_shard_size and index.number_of_shards at the same time!"),

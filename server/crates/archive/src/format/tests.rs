@@ -51,7 +51,7 @@ fn the_sample_of_format_1_is_read() {
     assert_eq!(MarkId::of_key("t", MARK_KEY), Some(mark.id));
     catalogue.apply(&mark);
     assert_eq!((catalogue.logs[&uuid][0].base.checkpoint(), catalogue.positions[&uuid].shards[0].seq_no), (Some(SeqNo(4)), SeqNo(6)));
-    assert!(key.open("t", &catalogue.secrets.unwrap()).unwrap().definitions.get(Kind::User, "kim").is_some());
+    assert!(key.open::<Secrets>("t", &catalogue.secrets.unwrap()).unwrap().definitions.get(Kind::User, "kim").is_some());
     let (pack, bytes) = (&mark.packs[0], include_bytes!("sample/pack.bin"));
     assert_eq!(decode(pack, bytes, None), Ok(vec![operations()]));
 }
@@ -111,7 +111,7 @@ fn small_shards_share_a_block_that_gives_their_operations_back_or_is_refused() {
 fn secrets_open_only_with_their_key_and_in_their_timeline() {
     let (key, secrets) = (Key::random(), Secrets { administrator: Some("hash".into()), ..Secrets::default() });
     let sealed = key.seal("t", &secrets).unwrap();
-    assert!(Key::parse(&key.text().0).unwrap().open("t", &sealed).unwrap() == secrets);
-    assert!(Key::random().open("t", &sealed).is_err() && key.open("s", &sealed).is_err());
+    assert!(Key::parse(&key.text().0).unwrap().open::<Secrets>("t", &sealed).unwrap() == secrets);
+    assert!(Key::random().open::<Secrets>("t", &sealed).is_err() && key.open::<Secrets>("s", &sealed).is_err());
     assert!(["", "c2hvcnQ=", "not base64"].iter().all(|text| Key::parse(text).is_err()));
 }

@@ -1,7 +1,7 @@
 //! Keeps a restore to before a deletion from undoing another deletion than the operator means.
 
 use super::{RestoreRequest, definitions, undo};
-use crate::format::{Catalogue, Event, EventKind, Key, MarkId};
+use crate::format::{Catalogue, Event, EventKind, Key, MarkId, Secrets};
 use crate::read::coverage::Coverage;
 use crate::read::refusal;
 use crate::read::timelines::Period;
@@ -49,7 +49,8 @@ fn gone_since(state: &ClusterState, timeline: &str, catalogue: &Catalogue) -> Ve
     if is_writer {
         gone.extend(recorded(catalogue, state));
     }
-    let secrets = catalogue.secrets.as_ref().and_then(|sealed| Key::parse(&config.key.0).ok()?.open(timeline, sealed).ok());
+    let secrets: Option<Secrets> =
+        catalogue.secrets.as_ref().and_then(|sealed| Key::parse(&config.key.0).ok()?.open(timeline, sealed).ok());
     let archived = Definitions::clone(&catalogue.definitions).with_kinds_of(secrets.unwrap_or_default().definitions);
     for one in archived.differences(&Definitions::of_cluster(state)) {
         // Analysis files are not in the cluster state.

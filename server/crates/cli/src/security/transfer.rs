@@ -128,7 +128,7 @@ fn with_option(error: Error) -> Error {
     if error.status() != 409 {
         return error;
     }
-    Error::named(error.type_name(), 409, error.reason().replace("api_tokens=", "--api-tokens "))
+    Error::named(error.type_name(), 409, error.to_string().replace("api_tokens=", "--api-tokens "))
 }
 
 impl Export {

@@ -201,7 +201,7 @@ impl Restore {
 
 /// Words the server's request for a key for the command line.
 fn with_option(error: Error) -> Error {
-    let reason = error.reason();
+    let reason = error.to_string();
     if !reason.contains("[key]") {
         return error;
     }

@@ -246,14 +246,15 @@ fn walk(path: &Path, prefix: &str, depth: usize, as_of: Option<i64>, found: &mut
 /// Creates a file with its folders. A node closes new files to other users, but in a repository that is open to them they stay open: a web
 /// server or another cluster may read it.
 fn create_file(path: &Path) -> std::io::Result<File> {
-    let mut created: Vec<&Path> = path.ancestors().take_while(|step| !fs::exists(step)).collect();
+    let created: Vec<&Path> = path.ancestors().take_while(|step| !fs::exists(step)).collect();
     fs::create_folders(parent_of(path))?;
     let file = File::create_new(path)?;
 
-    let is_new_repository = created.iter().any(|folder| folder.ends_with(ROOT));
-    while !is_new_repository && let Some(step) = created.pop() {
-        // Another node may have created a folder first, and some file systems have no modes.
-        user::share_with_others_like(step, parent_of(step)).ok();
+    if let Some(root) = parent_of(path).ancestors().find(|folder| folder.ends_with(ROOT)) {
+        for step in created {
+            // Another node may have created a folder first, and some file systems have no modes.
+            user::share_with_others_like(step, root).ok();
+        }
     }
     Ok(file)
 }

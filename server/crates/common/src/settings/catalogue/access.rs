@@ -29,7 +29,6 @@ settings! {
 
 settings! {
     COPIES in IndexDynamic;
-    /// The indices that this one is a copy of, each as its name and its aliases with `|` between them. Their document and field rules and
-    /// audit watches apply to it. A restore or resize sets it, and an administrator resets it to lift them.
+    /// The sources of a copy, each as `name|alias|…`, whose document and field rules and audit watches apply to it. An administrator resets it to lift them.
     RULES_OF: Vec<String> = "index.plugins.security.rules_of", "", List;
 }
