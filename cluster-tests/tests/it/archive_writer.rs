@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tandem_archive::format::pack::read_span;
-use tandem_archive::format::{Base, Catalogue, Key, Mark, MarkId, PackIndex, Timeline, keys, record};
+use tandem_archive::format::{Base, Catalogue, Key, Mark, MarkId, PackIndex, Secrets, Timeline, keys, record};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::planted;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -307,7 +307,7 @@ fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
     assert!(start(&node, "1d")["key"].is_null());
     node.must(201, "PUT", "/_plugins/_security/api/internalusers/kim", Some(&json!({"password": "Pw-4-the-archive-9x"})));
     let marks = folder.caught_up(&node);
-    let secrets = Key::parse(&key).unwrap().open(&timeline_of(&node), &folder.replay(&marks).0.secrets.unwrap()).unwrap();
+    let secrets: Secrets = Key::parse(&key).unwrap().open(&timeline_of(&node), &folder.replay(&marks).0.secrets.unwrap()).unwrap();
     let hash = secrets.definitions.value(Kind::User, "kim").unwrap()["hash"].as_str().unwrap().to_owned();
     let public =
         json!([marks, node.must(200, "GET", ARCHIVE, None), node.must(200, "GET", "/_cluster/state", None), node.log()]).to_string();

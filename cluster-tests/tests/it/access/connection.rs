@@ -8,10 +8,11 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::client::{Request, Response, SimTransport, tls_config};
 use tandem_cluster_tests::process::TestNode;
+use tandem_tls::Issued;
 
 /// A connection that several clients share.
 #[derive(Debug)]
-pub(super) struct KeptOpen {
+pub(crate) struct KeptOpen {
     stream: Mutex<BufReader<StreamOwned<ClientConnection, TcpStream>>>,
     opened: Instant,
 }
@@ -19,9 +20,14 @@ pub(super) struct KeptOpen {
 impl KeptOpen {
     /// Connects to the REST port of a secured node.
     pub(super) fn to(node: &TestNode) -> Self {
+        Self::with_certificate(node, None)
+    }
+
+    /// Connects as a client that may show a certificate.
+    pub(crate) fn with_certificate(node: &TestNode, certificate: Option<&Issued>) -> Self {
         let socket = TcpStream::connect(node.url().trim_start_matches("https://")).unwrap();
         socket.set_nodelay(true).unwrap();
-        let config = tls_config(&std::fs::read_to_string(node.ca_file()).unwrap(), None).unwrap();
+        let config = tls_config(&std::fs::read_to_string(node.ca_file()).unwrap(), certificate).unwrap();
         let connection = ClientConnection::new(Arc::new(config), ServerName::from(socket.peer_addr().unwrap().ip())).unwrap();
         Self { stream: Mutex::new(BufReader::new(StreamOwned::new(connection, socket))), opened: Instant::now() }
     }

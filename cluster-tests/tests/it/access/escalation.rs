@@ -87,6 +87,9 @@ fn names_are_refused_whether_or_not_they_exist(low: &Client) {
     let asked = low.must(200, "DELETE", "/b-secret?perform_permission_check=true", None);
     assert_eq!(asked, json!({"accessAllowed": false, "missingPrivileges": ["indices:admin/delete"]}));
     assert_eq!(low.must(200, "DELETE", "/a1?perform_permission_check=true", None)["accessAllowed"], true);
+    for target in ["/_bulk", "/a1/_bulk", "/_mget", "/_msearch"] {
+        low.must(400, "POST", &format!("{target}?perform_permission_check=true"), Some(&json!({})));
+    }
     low.must(200, "GET", "/mine/_doc/1", None);
 }
 

@@ -2,7 +2,7 @@
 
 pub(crate) mod audit;
 mod changes;
-mod connection;
+pub(crate) mod connection;
 mod escalation;
 mod history;
 mod kept;

@@ -7,6 +7,7 @@ mod export;
 mod failover;
 mod groups;
 mod load;
+mod passwords;
 mod read_only;
 mod snapshots;
 mod standby_advice;

@@ -43,7 +43,7 @@ fn a_foreign_page_is_refused() {
 }
 
 #[test]
-fn a_foreign_host_is_refused_unless_it_is_listed_or_the_folder_is_of_an_earlier_release() {
+fn a_foreign_host_is_refused_unless_it_is_listed_also_in_the_folder_of_an_earlier_release() {
     let mut node = TestNode::start(NODE, "foreign-host");
     let machine = tandem_common::env::net::host_name().unwrap();
     for own in ["localhost:9200", "LOCALHOST.", "app.localhost", "127.0.0.1", "[::1]:9200", "10.0.0.1:80", machine.as_str()] {
@@ -57,11 +57,17 @@ fn a_foreign_host_is_refused_unless_it_is_listed_or_the_folder_is_of_an_earlier_
     node.kill();
     std::fs::remove_file(node.data().join("CREATED")).unwrap();
     node.restart();
-    assert!(answers_under(&node, "search.example") && node.log().contains("DNS rebinding"));
+    assert!(!answers_under(&node, "search.example"));
+
+    node.kill();
+    node.configure(["http.allowed_hosts=*".to_owned()]);
+    node.restart();
+    assert!(answers_under(&node, "search.example"));
     assert_eq!(send(&node.client(), "POST", DELETION, &[ELSEWHERE]).status, 403);
     assert_eq!(crate::cli::findings(&node, "any_host").len(), 1);
 
     node.kill();
+    node.take_settings("http.allowed_hosts");
     node.configure(["http.allowed_hosts=search.example,*.corp.example".to_owned()]);
     node.restart();
     let hosts = ["search.example:80", "a.corp.example", "localhost", "other.example"];

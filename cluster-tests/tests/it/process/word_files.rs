@@ -112,3 +112,26 @@ fn compounds_are_split_between_syllables() {
     filter["no_sub_matches"] = true.into();
     assert_eq!(tokens(&node, &filter, "arbeitszeit"), "0:arbeitszeit 0:arbeit 0:zeit");
 }
+
+#[test]
+fn an_analysis_setting_reads_no_secret_and_its_error_quotes_no_line() {
+    let (node, home) = node_with(&[
+        ("admin.password", b"marker\n"),
+        ("unusual-name", b"-----BEGIN PRIVATE KEY-----\nmarker\n-----END PRIVATE KEY-----\n"),
+        ("notes.txt", b"marker => a => b\n"),
+    ]);
+    std::os::unix::fs::symlink("admin.password", home.path().join("config/link.txt")).unwrap();
+    let refusal = |part: &str, kind: &str, key: &str, file: &str| {
+        let request = json!({"text": "a", "tokenizer": "standard", part: [{"type": kind, key: file}]});
+        node.must(400, "POST", "/_analyze", Some(&request)).to_string()
+    };
+
+    assert!(!refusal("char_filter", "mapping", "mappings_path", "admin.password").contains("marker"));
+    for file in ["opensearch.yml", "admin.password", "unusual-name", "link.txt"] {
+        assert!(refusal("filter", "stop", "stopwords_path", file).contains("may hold secrets"), "{file}");
+    }
+    for (kind, key) in [("stemmer_override", "rules_path"), ("word_delimiter", "type_table_path"), ("synonym", "synonyms_path")] {
+        let answer = refusal("filter", kind, key, "notes.txt");
+        assert!(!answer.contains("marker"), "{answer}");
+    }
+}

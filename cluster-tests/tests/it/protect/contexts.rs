@@ -14,7 +14,7 @@ fn a_context_signs_in_and_keeps_its_secret_to_itself() {
     let reach = format!("--url {} --cacert {}", node.url(), node.ca_file().display());
     std::fs::write(home.path().join("right"), ADMIN_PASSWORD).unwrap();
     std::fs::write(home.path().join("wrong"), "wrong").unwrap();
-    tandem(&format!("context set live {reach} --user admin:{ADMIN_PASSWORD}")).ends_with(1).says(&["can see a password"]);
+    tandem(&format!("context set live {reach} --user admin:{ADMIN_PASSWORD}")).ends_with(1).says(&["history of the shell"]);
     tandem(&format!("context set live {reach} --password-file wrong")).ends_with(1);
     tandem("req GET / --context live").ends_with(1).says(&["there is no context [live]"]);
 

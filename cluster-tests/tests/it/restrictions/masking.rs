@@ -98,7 +98,7 @@ pub(super) fn what_cannot_be_masked_is_hidden(cluster: &TestCluster) {
     }
     assert_hidden(&must(&nora, 200, "GET /numbers/_termvectors/1?fields=*", &Value::Null)["term_vectors"]);
     let everything = json!({
-        "_source": true, "fields": [{"field": "*", "include_unmapped": true}], "stored_fields": ["*"],
+        "_source": true, "fields": ["*"], "stored_fields": ["*"],
         "docvalue_fields": ["card", "salary", "rate", "ill", "pay", "code*"], "sort": [{"salary": {"unmapped_type": "long"}}, "card"],
         "script_fields": {"s": {"script": "params._source.toString() + doc.containsKey('salary')"}},
         "highlight": {"no_match_size": 100, "fields": {"*": {}}},

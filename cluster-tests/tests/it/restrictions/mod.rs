@@ -1,11 +1,13 @@
 //! Reads under roles: which indices a user may read, and document- and field-level security in everything that reads documents.
 
 mod contexts;
+mod copies;
 mod corpus;
 mod masking;
 mod permissions;
 mod remote;
 mod requests;
+mod variables;
 
 use crate::NODE;
 use serde_json::{Value, json};

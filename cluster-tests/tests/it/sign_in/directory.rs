@@ -1,5 +1,6 @@
 //! LDAP servers that hang or are down. `scripts/check/ldap-check.sh` has the checks against a real one.
 
+use super::domains::configure;
 use super::{NODE, api, audited, has, user, who};
 use serde_json::json;
 use std::io::{Read as _, Write as _};
@@ -77,4 +78,24 @@ fn a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
     assert!(audited(&node, "FAILED_LOGIN").iter().any(|event| event.to_string().contains("the LDAP directory cannot be asked")));
     assert!(has(&audited(&node, "FAILED_LOGIN"), "audit_request_effective_user", "ida"));
     assert_eq!(["wrong", "wrong", "right"].map(|password| who(&node.client_as("anna", password))), ["401"; 3]);
+}
+
+#[test]
+fn an_outage_does_not_lift_the_rules_that_a_group_may_give() {
+    let is_down = Arc::new(AtomicBool::new(true));
+    let node = TestNode::start_secured(NODE, "groups", &[]);
+    let ann = user(&node, "ann", &["readall"]);
+    let config = json!({"hosts": [directory(&is_down)], "usersearch": "(uid={0})", "rolesearch_enabled": false});
+    configure(&node, 200, "authz", json!({"groups": {"authorization_backend": {"type": "ldap", "config": config}}}));
+    assert_eq!(who(&ann), "ann", "no group restricts anybody");
+
+    let hidden = json!({"index_patterns": ["*"], "allowed_actions": ["read"], "fls": ["~salary"]});
+    node.must(201, "PUT", &api("roles/intern"), Some(&json!({"index_permissions": [hidden]})));
+    node.must(201, "PUT", &api("rolesmapping/intern"), Some(&json!({"backend_roles": ["interns"]})));
+    assert_eq!(who(&ann), "503");
+    assert_eq!(who(&node.client()), "admin");
+
+    is_down.store(false, Ordering::Relaxed);
+    node.must(200, "DELETE", &api("cache"), None);
+    assert_eq!(who(&ann), "ann");
 }

@@ -25,11 +25,11 @@ fn tokens_of_an_openid_provider_sign_in_and_its_keys_can_change() {
     let config = json!({"openid_connect_url": url, "roles_key": "groups", "required_audience": "search", "jwt_url_parameter": "jwt"});
     configure(&node, 200, "authc/openid", domain("openid", config));
     let bearer = |key: &Key, claims: &Value| node.anonymous().with_header("authorization", &format!("Bearer {}", key.token(claims)));
-    let good = json!({"sub": "ann", "aud": "search", "groups": ["readall"], "exp": 99_999_999_999_u64});
+    let good = json!({"sub": "ann", "iss": provider.url, "aud": "search", "groups": ["readall"], "exp": 99_999_999_999_u64});
     assert_eq!(bearer(&first, &good).must(200, "GET", AUTHINFO, None)["roles"], json!(["readall"]));
     assert_eq!(get(&node.anonymous(), &format!("/_search?size=0&jwt={}", first.token(&good))).status, 200);
-    assert_eq!(who(&bearer(&first, &json!({"sub": "ann", "aud": "search", "exp": 1}))), "401");
-    assert_eq!(who(&bearer(&first, &json!({"sub": "ann", "aud": "mail"}))), "401");
+    assert_eq!(who(&bearer(&first, &json!({"sub": "ann", "iss": provider.url, "aud": "search", "exp": 1}))), "401");
+    assert_eq!(who(&bearer(&first, &json!({"sub": "ann", "iss": provider.url, "aud": "mail"}))), "401");
     assert_eq!(who(&bearer(&Key::new("first"), &good)), "401");
     assert_eq!(provider.fetches.load(Ordering::Relaxed), 1);
 

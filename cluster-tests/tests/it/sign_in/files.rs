@@ -1,6 +1,6 @@
 //! The first password, OpenSearch's YAML files, and a lost password.
 
-use super::{LIMIT, NODE, api, who};
+use super::{LIMIT, NODE, api, user, who};
 use serde_json::json;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode, eventually};
 
 /// The hash of `old password`.
-pub(super) const BCRYPT_HASH: &str = "$2y$08$abcdefghijklmnopqrstuuIfZ1TaxUypNNYU/OIyI88n87OOBkXrO";
+pub(crate) const BCRYPT_HASH: &str = "$2y$08$abcdefghijklmnopqrstuuIfZ1TaxUypNNYU/OIyI88n87OOBkXrO";
 /// The hash of `kibanaserver`.
 const DEMO_HASH: &str = "$2a$04$abcdefghijklmnopqrstuuIMYaQo8A9je/WX.f18yQnYIXR8sXzvG";
 
@@ -90,4 +90,29 @@ fn files_seed_a_new_cluster_and_are_merged_and_written_out_later() {
     assert_eq!(who(&node.client_as("old", "old password")), "401");
     security(&node, &["import", "-f", users_file.to_str().unwrap(), "-t", "internalusers"]);
     assert_eq!([who(&node.client_as("old", "old password")), who(&node.client_as("later", "typed"))], ["old", "later"]);
+}
+
+#[test]
+fn security_admin_deletes_what_its_files_lack() {
+    let node = TestNode::start_secured(NODE, "replace", &[]);
+    let leaver = user(&node, "leaver", &["readall"]);
+    let folder = tempfile::tempdir().unwrap();
+    let users = format!("_meta:\n  type: internalusers\n  config_version: 2\nold:\n  hash: \"{BCRYPT_HASH}\"\n");
+    fs::write(folder.path().join("internal_users.yml"), users).unwrap();
+
+    let url = node.url();
+    let (host, port) = url.trim_start_matches("https://").rsplit_once(':').unwrap();
+    security(&node, &["admin", "-cd", folder.path().to_str().unwrap(), "-h", host, "-p", port]);
+    assert_eq!(who(&leaver), "401");
+    assert_eq!(who(&node.client_as("old", "old password")), "old");
+    assert_eq!(who(&node.client()), "admin");
+}
+
+#[test]
+fn an_enabled_allowlist_is_refused() {
+    let node = TestNode::start_secured(NODE, "allowlist", &[]);
+    for (status, is_enabled) in [(400, true), (200, false)] {
+        let allowlist = json!({"allowlist": {"config": {"enabled": is_enabled, "requests": {"/_cat/nodes": ["GET"]}}}});
+        node.must(status, "POST", &api("import"), Some(&allowlist));
+    }
 }

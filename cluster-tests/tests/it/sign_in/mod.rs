@@ -3,7 +3,8 @@
 mod api;
 mod directory;
 mod domains;
-mod files;
+pub(crate) mod files;
+mod former_users;
 mod guessing;
 mod openid;
 mod provider;

@@ -44,13 +44,14 @@ fn keys_are_fetched_without_a_token_and_outlast_restarts_for_a_day() {
     let mut node = TestNode::start_secured(NODE, "kept-keys", &[]);
     let key = Key::new("first");
     let provider = Provider::start(&key);
-    let ann = json!({"sub": "ann"});
-    configure(&node, 200, "authc/sso", domain("openid", json!({"openid_connect_url": provider.discovery_url()})));
+    let ann = json!({"sub": "ann", "iss": provider.url});
+    configure(&node, 200, "authc/sso", domain("openid", json!({"openid_connect_url": provider.discovery_url(), "no_audience": true})));
     eventually(LIMIT, "the keys are stored", || key_file(&node).is_some());
 
     provider.is_down.store(true, Ordering::Relaxed);
     restart_after_hours(&mut node, 23);
     assert_eq!(user_of(&node, &key, &ann), "ann");
+    assert_eq!(user_of(&node, &key, &json!({"sub": "ann", "iss": "other"})), "401", "the issuer is stored with the keys");
     configure(&node, 200, &format!("{CONFIG}/roles_key"), json!("groups"));
     assert_eq!(user_of(&node, &key, &ann), "ann", "a change of the domain keeps its keys");
     configure(&node, 200, &format!("{CONFIG}/openid_connect_url"), json!(format!("{}/other", provider.url)));
@@ -62,20 +63,21 @@ fn keys_are_fetched_without_a_token_and_outlast_restarts_for_a_day() {
 }
 
 #[test]
-fn the_console_the_doctor_and_the_log_know_the_domain() {
+fn the_console_and_the_log_know_the_domain() {
     let node = TestNode::start_secured(NODE, "single-sign-on", &[]);
     let key = Key::new("first");
     let provider = Provider::start(&key);
-    let config = json!({"openid_connect_url": provider.discovery_url(), "roles_key": "realm_access.roles", "console_client_id": "search"});
+    let config = json!({"openid_connect_url": provider.discovery_url(), "roles_key": "realm_access.roles", "console_client_id": "search",
+        "no_audience": true});
     configure(&node, 200, "authc/sso", domain("openid", config));
 
     // A name cannot begin a line of its own, and a user is logged once.
-    let claims = json!({"sub": "ann\nforged", "iss": "other", "realm_access": {"roles": ["unmapped"]}});
+    let claims = json!({"sub": "ann\nforged", "iss": provider.url, "realm_access": {"roles": ["unmapped"]}});
     let lines = || missing_roles(&node);
     assert!((0..3).all(|_| user_of(&node, &key, &claims) == "ann\nforged"));
     eventually(LIMIT, "the cause is logged", || !lines().is_empty());
     configure(&node, 200, &format!("{CONFIG}/roles_key"), json!(["realm_access", "roles"]));
-    assert_eq!(user_of(&node, &key, &json!({"sub": "bob", "realm_access": {"roles": ["readall"]}})), "bob");
+    assert_eq!(user_of(&node, &key, &json!({"sub": "bob", "iss": provider.url, "realm_access": {"roles": ["readall"]}})), "bob");
     user_of(&node, &key, &claims);
     eventually(LIMIT, "the next cause is logged", || lines().iter().any(|(_, reason)| reason.contains("unmapped")));
     let logged = lines();
@@ -85,10 +87,34 @@ fn the_console_the_doctor_and_the_log_know_the_domain() {
     assert_eq!((&offered["client_id"], &offered["provider"]["issuer"]), (&json!("search"), &json!(provider.url)));
     let page = get(&node.anonymous(), "/_console?code=a&state=b&session_state=c");
     assert!(page.status == 200 && page.header("content-security-policy").unwrap().ends_with(&format!("'self' {}", provider.url)));
+}
 
-    assert_eq!(findings(&node, "token_issuer").len(), 1);
-    configure(&node, 200, &format!("{CONFIG}/required_issuer"), json!(provider.url));
-    assert_eq!((findings(&node, "token_issuer").len(), user_of(&node, &key, &claims).as_str()), (0, "401"));
+#[test]
+fn a_token_must_have_the_issuer_of_the_discovery_document_and_a_new_domain_an_audience() {
+    let node = TestNode::start_secured(NODE, "issuers", &[]);
+    let key = Key::new("first");
+    let provider = Provider::start(&key);
+    let config = json!({"openid_connect_url": provider.discovery_url(), "required_audience": "search"});
+    configure(&node, 200, "authc/sso", domain("openid", config));
+    let user_from = |issuer: Value| user_of(&node, &key, &json!({"sub": "ann", "aud": "search", "iss": issuer}));
+
+    assert_eq!(user_from(json!(provider.url)), "ann");
+    for issuer in [json!("https://stranger.example"), json!(format!("{}/tenant", provider.url)), json!(null), json!(7)] {
+        assert_eq!(user_from(issuer.clone()), "401", "{issuer}");
+    }
+    assert!(findings(&node, "token_issuer").is_empty());
+    assert!(json!(findings(&node, "foreign_issuer")).to_string().contains("[https://stranger.example]"));
+
+    configure(&node, 200, &format!("{CONFIG}/required_issuer"), json!(["https://stranger.example", "https://other.example"]));
+    assert_eq!(user_from(json!("https://stranger.example")), "ann");
+    assert_eq!(user_from(json!(provider.url)), "401");
+    assert!(findings(&node, "foreign_issuer").is_empty());
+
+    configure(&node, 400, "authc/sso", domain("openid", json!({"openid_connect_url": provider.discovery_url()})));
+    configure(&node, 400, "authc/keys", domain("jwt", json!({"jwks_uri": format!("{}/keys", provider.url), "no_audience": true})));
+    configure(&node, 200, "authc/sso", domain("openid", json!({"openid_connect_url": provider.discovery_url(), "no_audience": true})));
+    assert_eq!(user_of(&node, &key, &json!({"sub": "ann", "iss": provider.url})), "ann");
+    assert_eq!(user_from(json!(provider.url)), "401", "a token with an audience is meant for another application");
 }
 
 #[test]
@@ -100,7 +126,12 @@ fn a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_los
     clusters.protect("--without-standby stop").ends_with(0);
 
     provider.is_down.store(true, Ordering::Relaxed);
-    configure(&clusters.east, 200, "authc/sso", domain("openid", json!({"openid_connect_url": provider.discovery_url()})));
+    configure(
+        &clusters.east,
+        200,
+        "authc/sso",
+        domain("openid", json!({"openid_connect_url": provider.discovery_url(), "no_audience": true})),
+    );
     eventually(LIMIT, "readiness reports the lack of keys", || {
         let readiness = clusters.west.must(200, "GET", &format!("{GROUP}/_readiness"), None);
         readiness["ready"] == false && readiness["trials"]["failed"][0]["trial"] == "sign_in_keys"
@@ -111,10 +142,10 @@ fn a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_los
     provider.is_down.store(true, Ordering::Relaxed);
     clusters.east.kill();
     wait_until_leading(&clusters.west.client());
-    assert_eq!(user_of(&clusters.west, &key, &json!({"sub": "ann"})), "ann");
+    assert_eq!(user_of(&clusters.west, &key, &json!({"sub": "ann", "iss": provider.url})), "ann");
     clusters.west.kill();
     clusters.west.restart();
-    assert_eq!(user_of(&clusters.west, &key, &json!({"sub": "ann"})), "ann");
+    assert_eq!(user_of(&clusters.west, &key, &json!({"sub": "ann", "iss": provider.url})), "ann");
 }
 
 #[test]
@@ -124,8 +155,8 @@ fn tokens_are_accepted_while_only_the_address_for_the_console_is_unreachable() {
     let key = Key::new("first");
     let (internal, public) = (Provider::start(&key), Provider::start(&key));
     public.is_down.store(true, Ordering::Relaxed);
-    let config =
-        json!({"jwks_uri": format!("{}/keys", internal.url), "openid_connect_url": public.discovery_url(), "console_client_id": "a"});
+    let config = json!({"jwks_uri": format!("{}/keys", internal.url), "openid_connect_url": public.discovery_url(), "console_client_id": "a",
+        "required_issuer": public.url, "no_audience": true});
     configure(&node, 200, "authc/sso", domain("openid", config));
-    assert_eq!(user_of(&node, &key, &json!({"sub": "ann"})), "ann");
+    assert_eq!(user_of(&node, &key, &json!({"sub": "ann", "iss": public.url})), "ann");
 }

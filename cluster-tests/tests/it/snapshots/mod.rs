@@ -13,6 +13,7 @@ mod faults;
 mod followers;
 mod hung;
 mod policies;
+mod privacy;
 mod restore_order;
 mod restore_plans;
 mod shared;

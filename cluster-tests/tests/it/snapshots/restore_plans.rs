@@ -1,17 +1,19 @@
 //! What a restore from an archive brings besides documents, whom its plan names, and its command behind a load balancer.
 
 use super::to_a_time::{ARCHIVE, KEY, PASSWORD, RESTORE, archived, as_copy, node_with_repository, restored, start_archive};
-use super::{Store, create_index, snapshot, write};
+use super::{LIMIT, Store, create_index, snapshot, write};
 use crate::NODE;
 use crate::cli::{at, command, run};
+use crate::sign_in::files::BCRYPT_HASH;
 use serde_json::{Value, json};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::{fs, io, thread};
-use tandem_cluster_tests::process::TestNode;
+use tandem_cluster_tests::process::{TestNode, eventually};
 use tandem_common::units::iso_time;
 
 const SECURITY: &str = "/_plugins/_security/api";
+const AUTHINFO: &str = "/_plugins/_security/authinfo";
 
 fn assert_warns(node: &TestNode, body: &Value, parts: &[&str]) {
     let warnings = node.must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(body))["plan"]["warnings"].to_string();
@@ -71,7 +73,7 @@ fn an_index_comes_back_with_its_synonyms_dictionary_and_decompounder_files() {
 
 #[test]
 #[ignore = "ci"]
-fn a_plan_names_who_gets_back_in_and_who_escapes_a_rule() {
+fn a_plan_names_who_gets_back_in_and_a_whole_cluster_disables_them() {
     let store = Store::new();
     let settings = store.node_settings();
     let [original, empty] = ["original", "empty"].map(|name| {
@@ -88,6 +90,7 @@ fn a_plan_names_who_gets_back_in_and_who_escapes_a_rule() {
     for user in ["ann", "eve"] {
         put(201, &format!("internalusers/{user}"), json!({"password": PASSWORD}));
     }
+    put(201, "internalusers/imported", json!({"hash": BCRYPT_HASH}));
     let (_, token) = original
         .client()
         .json("POST", &format!("{SECURITY}/apitokens"), Some(&json!({"name": "shipper", "cluster_permissions": ["cluster_monitor"]})))
@@ -96,6 +99,10 @@ fn a_plan_names_who_gets_back_in_and_who_escapes_a_rule() {
     write(&original, "books", 0..3, 16);
     start_archive(&original);
     let then = archived(&original);
+    // A sign-in replaces a bcrypt hash, which is no change of the password.
+    original.client_as("imported", "old password").must(200, "GET", AUTHINFO, None);
+    let export = || original.must(200, "POST", &format!("{SECURITY}/export"), None);
+    eventually(LIMIT, "the hash is replaced", || export()["internalusers"]["imported"]["hash"] != BCRYPT_HASH);
     put(200, "internalusers/ann", json!({"password": "blue-Tulip-47-river"}));
     put(200, "rolesmapping/reader", json!({"users": ["ann"]}));
     original.must(200, "DELETE", &format!("{SECURITY}/internalusers/eve"), None);
@@ -105,17 +112,31 @@ fn a_plan_names_who_gets_back_in_and_who_escapes_a_rule() {
     archived(&original);
 
     let regained = ["sign in again: [eve]", "earlier password: [ann]", "work again: [shipper]", "[backend role interns as reader]"];
-    assert_warns(&empty, &json!({"at": then, "key": KEY}), &regained);
     assert_warns(&original, &json!({"at": then, "definitions": ["user/*", "api_token/*", "role_mapping/*"], "overwrite": true}), &regained);
     let mut renamed = as_copy(then, "books", "copy");
     renamed["at"] = "before_deletion".into();
-    assert_warns(&original, &renamed, &["masks of these roles: [masked]", "in the original: [ann]", "on [books] by [admin]"]);
+    assert_warns(&original, &renamed, &["will stay under", "[masked]", "on [books] by [admin]"]);
     snapshot(&original, "monday", "books");
-    at(&original, "snapshot restore r monday --prefix old-").ends_with(0).says(&["in the original: [ann]"]);
+    at(&original, "snapshot restore r monday --prefix old-").ends_with(0).says(&["will stay under", "[masked]"]);
 
     put(201, "internalusers/oncall", json!({"password": PASSWORD, "opendistro_security_roles": ["tandem_restore"]}));
     let plan = original.client_as("oncall", PASSWORD).must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(&renamed)).to_string();
     assert!(plan.contains("1 in all") && !plan.contains("[ann]") && !plan.contains("[masked]"), "{plan}");
+
+    let whole = json!({"at": then, "key": KEY});
+    let disabled = ["deleted later: [eve]", "changed later: [ann]", "revoked later: [shipper]", "[backend role interns as reader]"];
+    assert_warns(&empty, &whole, &disabled);
+    restored(&empty, "done", &whole);
+    for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("ann", "blue-Tulip-47-river")] {
+        empty.client_as(name, password).must(401, "GET", AUTHINFO, None);
+    }
+    let shipper = empty.anonymous().with_header("authorization", &format!("ApiKey {}", token["token"].as_str().unwrap()));
+    shipper.must(401, "GET", "/", None);
+    empty.client_as("imported", "old password").must(200, "GET", AUTHINFO, None);
+
+    let enable = json!([{"op": "add", "path": "/attributes/enabled", "value": "true"}]);
+    empty.must(200, "PATCH", &format!("{SECURITY}/internalusers/ann"), Some(&enable));
+    empty.client_as("ann", PASSWORD).must(200, "GET", AUTHINFO, None);
 }
 
 /// Starts a proxy that passes every request on, but answers one that waits for a restore with 504. Returns its URL.

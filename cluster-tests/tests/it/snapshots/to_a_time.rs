@@ -119,6 +119,8 @@ fn a_whole_cluster_comes_back_as_it_was_and_stays_quiet_beside_its_original() {
 
     assert_same(&copy.documents("shelf"), &documents);
     copy.must(200, "POST", "/logs/_refresh", None);
+    copy.client_as("bob", PASSWORD).must(401, "GET", "/logs/_count", None);
+    copy.must(200, "PATCH", USER, Some(&json!([{"op": "remove", "path": "/attributes/enabled"}])));
     assert_eq!(copy.client_as("bob", PASSWORD).must(200, "GET", "/logs/_count", None)["count"], 1);
     assert_eq!(copy.must(200, "GET", "/_plugins/_ism/explain/books", None)["books"]["policy_id"], "p");
     assert_eq!(copy.must(400, "GET", "/shut/_count", None)["error"]["type"], "index_closed_exception");

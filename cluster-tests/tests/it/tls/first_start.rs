@@ -2,9 +2,11 @@
 
 use super::{LIMIT, Load, refuses, tandem};
 use crate::NODE;
+use crate::access::connection::KeptOpen;
 use crate::cli::at;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt as _;
+use std::sync::Arc;
 use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -55,16 +57,19 @@ fn the_generated_ca_is_rotated_under_load_and_a_used_token_may_stay_configured()
     let old_certificate = first.client_certificate("app");
     let accepts_old = || second.client().with_certificate(&old_certificate).json("GET", "/", None).is_ok();
     let trusting_old = second.client();
+    let connected = second.client().through(Arc::new(KeptOpen::with_certificate(&second, Some(&old_certificate))));
     let load = Load::start(second.client());
     at(&first, "certs rotate finish").ends_with(1).says(&["next step", "start"]);
     for step in ["start", "start", "switch", "finish"] {
         assert!(accepts_old(), "before {step}");
+        connected.must(200, "GET", "/", None);
         at(&second, &format!("certs rotate {step}")).ends_with(0);
         load.move_to(second.client());
         load.goes_on();
     }
     assert!(load.finish() > 0);
     assert!(!accepts_old() && trusting_old.json("GET", "/", None).is_err());
+    assert!(connected.json("GET", "/", None).is_err(), "an open connection has outlived its CA");
     assert_eq!(first.authority().own(), second.authority().own());
     second.kill();
     second.restart();
