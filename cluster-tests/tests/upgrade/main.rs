@@ -1,6 +1,7 @@
 //! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. `scripts/check/upgrade-check.sh`
 //! builds it.
 
+mod access;
 mod copies;
 mod groups;
 mod migration;
