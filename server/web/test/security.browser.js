@@ -8,6 +8,19 @@ import { startSecured } from "./nodes.js";
 
 const PASSWORD = "Quiet-harbour-71";
 const RULE = '{"term":{"team":"cart"}}';
+const API = "/_plugins/_security/api";
+
+/**
+ * @param {import("playwright-core").Page} page
+ * @param {string} user
+ * @param {string} password
+ */
+async function signIn(page, user, password) {
+  await page.getByLabel("User", { exact: true }).fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: `Sign out ${user}` }).waitFor();
+}
 
 /** @param {import("playwright-core").Page} page */
 async function manageAccess(page) {
@@ -16,15 +29,9 @@ async function manageAccess(page) {
   const get = (/** @type {string} */ target, authorization = node.authorization) =>
     page.request.get(node.url + target, { headers: { authorization } });
   const entry = (/** @type {string} */ name) => page.getByRole("listitem").filter({ has: page.getByText(name, { exact: true }) });
-  const signIn = async (/** @type {string} */ user, /** @type {string} */ password) => {
-    await page.getByLabel("User", { exact: true }).fill(user);
-    await page.getByLabel("Password").fill(password);
-    await page.keyboard.press("Enter");
-    await page.getByRole("button", { name: `Sign out ${user}` }).waitFor();
-  };
   await until("north has users", async () => (await get("/")).ok());
   await open(page, "security?view=roles", node.url);
-  await signIn("admin", node.password);
+  await signIn(page, "admin", node.password);
 
   await fillDialog(page, "Create a role", { Name: "cart", "Index patterns": "logs-*" });
   await dialog.getByText("Limit documents and fields").click();
@@ -72,7 +79,7 @@ async function manageAccess(page) {
   assert.equal((await get("/", `ApiKey ${token}`)).status(), 401);
 
   await page.getByRole("button", { name: "Sign out" }).click();
-  await signIn("ada", PASSWORD);
+  await signIn(page, "ada", PASSWORD);
   for (const route of ["security?view=users", "security?view=roles", "security?view=tokens", "snapshots", "archive"]) {
     await open(page, route, node.url);
     await page.reload();
@@ -88,4 +95,55 @@ async function manageAccess(page) {
   }
 }
 
+/** @param {import("playwright-core").Page} page */
+async function endAccess(page) {
+  const node = await startSecured("south");
+  const dialog = page.getByRole("dialog");
+  const asBob = `Basic ${btoa(`bob:${PASSWORD}`)}`;
+  const send = (/** @type {string} */ line, /** @type {object | undefined} */ data = undefined, authorization = node.authorization) => {
+    const [method, target] = line.split(" ");
+    return page.request.fetch(node.url + target, { method, data, headers: { authorization } });
+  };
+  const createBob = () => send(`PUT ${API}/internalusers/bob`, { password: PASSWORD });
+  const isReader = async () => (await send("GET /orders/_search", undefined, asBob)).ok();
+  await until("south has users", async () => (await send("GET /")).ok());
+  await createBob();
+  await send(`PUT ${API}/rolesmapping/all_access`, { users: ["admin", "bob"] });
+  const { token } = await (await send(`POST ${API}/apitokens`, { name: "shipper" }, asBob)).json();
+  await send("PUT /orders", { settings: { "index.blocks.write": true } });
+  await send("POST /orders/_clone/copy");
+  await open(page, "security?view=users", node.url);
+  await signIn(page, "admin", node.password);
+
+  await fillDialog(page, "Edit bob");
+  await dialog.getByLabel("Disabled").check();
+  await submit(page);
+  await page.getByText("disabled", { exact: true }).waitFor();
+  assert.equal(await isReader(), false);
+  await fillDialog(page, "Delete bob");
+  await dialog.getByLabel("API tokens of this user").selectOption("revoke");
+  await checkLooks(page, "security-delete-user");
+  await submit(page);
+  await dialog.waitFor({ state: "detached" });
+  assert.equal((await send("GET /", undefined, `ApiKey ${token}`)).status(), 401);
+
+  await createBob();
+  await open(page, "security?view=roles", node.url);
+  await fillDialog(page, "Map all_access", { "Any of the backend roles": "staff" });
+  await submit(page);
+  await page.getByText("Backend roles: staff").waitFor();
+  assert.equal(await isReader(), false);
+  await fillDialog(page, "Map all_access");
+  await dialog.getByLabel("The listed user bob was deleted").check();
+  await submit(page);
+  await until("the new bob has the role", isReader);
+
+  await open(page, "indices?index=copy", node.url);
+  await dialog.getByRole("button", { name: "Lift the rules" }).click();
+  await checkLooks(page, "index-inherited-rules");
+  await dialog.getByRole("button", { name: "Show all of it" }).click();
+  await until("the rules are lifted", async () => !(await (await send("GET /copy/_settings")).text()).includes("rules_of"));
+}
+
+browserTest("a user is disabled and deleted, and the rules of a copy are lifted", endAccess, { ignoreHTTPSErrors: true });
 browserTest("a role, a user and a token are created, and that user is told what it lacks", manageAccess, { ignoreHTTPSErrors: true });

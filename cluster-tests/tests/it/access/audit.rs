@@ -63,6 +63,10 @@ fn destruction_and_watched_reads_are_audited() {
 
     ann.must(200, "POST", "/_snapshot/vault/monday/_restore", Some(&json!({"indices": "other"})));
     await_line(&node, "cluster:admin/snapshot/restore", &json!({"outcome": "success", "trace_resolved_indices": ["other"]}));
+    let renamed = json!({"indices": "pay-1", "include_aliases": false, "rename_pattern": ".+", "rename_replacement": "copy"});
+    ann.must(200, "POST", "/_snapshot/vault/monday/_restore?wait_for_completion=true", Some(&renamed));
+    ann.must(200, "GET", "/copy/_search", None);
+    await_line(&node, "indices:data/read/search", &json!({"category": "COMPLIANCE_DOC_READ", "trace_resolved_indices": ["copy"]}));
     ann.must(200, "DELETE", "/_snapshot/vault/m*", None);
     await_line(&node, "cluster:admin/snapshot/delete", &json!({"subjects": ["repository:vault", "snapshot:m*", "snapshot:monday"]}));
     assert!(lines(&node, "indices:data/write/index").is_empty());

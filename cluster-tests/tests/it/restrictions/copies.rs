@@ -56,7 +56,7 @@ fn restores_and_resizes_keep_the_rules_until_an_administrator_lifts_them() {
     snapshot("monday", "orders");
     at(&node, "snapshot restore r monday --prefix restored-").ends_with(0);
     assert_restricted(&node, &ann, "restored-orders");
-    at(&node, "archive start r --interval 100ms").ends_with(0);
+    at(&node, &format!("archive start r --interval 100ms --key-file {}/key", folder.path().display())).ends_with(0);
     let has_archived = || node.must(200, "GET", "/_plugins/_archive", None)["restorable_to_millis"].is_i64();
     eventually(LIMIT, "the archive can be restored", has_archived);
     at(&node, "archive restore r --at latest --indices orders,restored-orders --prefix archived- --yes").ends_with(0);

@@ -129,7 +129,16 @@ fn only_an_administrator_makes_a_standby_and_the_leader_cannot_lock_it_or_replic
     let only_certificates =
         json!({"certificates": {"http_authenticator": {"type": "clientcert"}, "authentication_backend": {"type": "noop"}}});
     let patch = json!([{"op": "replace", "path": "/config/dynamic/authc", "value": only_certificates}]);
-    admin.must(200, "PATCH", &format!("{API}/securityconfig"), Some(&patch));
+    admin.must(400, "PATCH", &format!("{API}/securityconfig"), Some(&patch));
+
+    // Only somebody who can still sign in afterwards may make that change.
+    let addition = json!([{"op": "add", "path": "/config/dynamic/authc/certificates", "value": only_certificates["certificates"]}]);
+    admin.must(200, "PATCH", &format!("{API}/securityconfig"), Some(&addition));
+    for role in ["security_rest_api_access", "security_rest_api_full_access"] {
+        admin.must(201, "PUT", &format!("{API}/rolesmapping/{role}"), Some(&json!({"users": ["CN=kirk,*"]})));
+    }
+    let kirk = east.anonymous().with_certificate(&east.client_certificate("kirk"));
+    kirk.must(200, "PATCH", &format!("{API}/securityconfig"), Some(&patch));
     assert!(!signs_in(&west, "app"));
     west.must(404, "GET", &format!("{API}/rolesmapping/all_access"), None);
     west.must(200, "GET", &format!("{API}/roles/follows"), None);
