@@ -270,10 +270,12 @@ mod tests {
 
     #[test]
     fn a_user_cannot_impersonate_a_token_or_a_certificate() {
-        let of = |name: &str, kind| owner(&Subject::User(Arc::new(User { name: name.into(), kind, ..User::default() }))).unwrap();
+        let of = |name: &str, kind| {
+            owner(&ClusterState::default(), &Subject::User(Arc::new(User { name: name.into(), kind, ..User::default() }))).unwrap()
+        };
         assert_ne!(of("token:a", UserKind::Mapped), of("token:a", UserKind::Token("a".into())));
         assert_ne!(of("CN=a", UserKind::Mapped), of("CN=a", UserKind::Admin));
-        assert_ne!(of("everyone", UserKind::Mapped), owner(&Subject::Everyone).unwrap());
+        assert_ne!(of("everyone", UserKind::Mapped), owner(&ClusterState::default(), &Subject::Everyone).unwrap());
     }
 
     #[test]
