@@ -144,3 +144,15 @@ pub const DISCOVERED_ISSUERS: u32 = 14;
 pub const INHERITED_RULES: u32 = 14;
 /// Snapshots that are encrypted with the key of the archive.
 pub const ENCRYPTED_SNAPSHOTS: u32 = 14;
+/// A deleted index is kept until the archive has all of it, and the stores of a closed one stay open for that.
+pub const DELETIONS_AWAIT_ARCHIVE: u32 = 14;
+/// A closed index is kept until the restore that replaces it is whole.
+pub const KEPT_UNTIL_RESTORED: u32 = 14;
+/// A base of the archive counts its deleted documents, and is renewed after a merge has dropped some.
+pub const BASES_AFTER_MERGES: u32 = 14;
+/// A restore of deleted documents skips the ids that were written since to another index of their alias or data stream.
+pub const IDS_REWRITTEN_ELSEWHERE: u32 = 14;
+/// A cutover gives each index the age and the position in its policy that it has in the old cluster.
+pub const MIGRATED_AGES: u32 = 14;
+/// A push notices that its target was restored from a snapshot, or rolled over.
+pub const WATCHED_PUSH_TARGETS: u32 = 14;
