@@ -10,6 +10,7 @@ mod parse;
 pub(super) use parse::parse;
 
 use super::{Built, Query, QueryBuilder, QueryContext, nothing};
+use crate::source::{SearchSource, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits};
 use found::FoundQuery;
 use nearest::Nearest;
 use serde_json::Value;
@@ -90,7 +91,7 @@ impl QueryBuilder for KnnQuery {
             context,
             field,
             space: options.space,
-            limit: self.k.unwrap_or_else(|| MAX_RESULT_WINDOW.get(context.settings)),
+            limit: self.k.unwrap_or_else(|| self.radial_limit(context)),
             ef: ef.max((self.k.unwrap_or(1) as f64 * self.oversample_factor.unwrap_or(1.0)) as usize),
             max_distance: self.max_distance.map(|distance| if is_negated { -distance } else { distance }),
         };
@@ -99,6 +100,42 @@ impl QueryBuilder for KnnQuery {
 }
 
 impl KnnQuery {
+    /// Returns how many of the documents within the radius must be found.
+    ///
+    /// A search that only ranks them by their distance needs those that it may show or count, and one more to know that its total is a
+    /// lower bound. Anything else that is done with them would be wrong without all.
+    fn radial_limit(&self, context: &QueryContext<'_>) -> usize {
+        let all = usize::MAX;
+        let Some(search) = context.search else { return all };
+        if !self.is_only_ranked_by(search) {
+            return all;
+        }
+
+        let counted = match search.track_total_hits {
+            Some(TrackTotalHits::Exact) => return all,
+            Some(TrackTotalHits::Off) => 0,
+            Some(TrackTotalHits::UpTo(limit)) => limit,
+            None => TRACK_TOTAL_HITS_DEFAULT,
+        };
+        let counted = usize::try_from(counted).unwrap_or(all);
+        counted.max(MAX_RESULT_WINDOW.get(context.settings)).saturating_add(1)
+    }
+
+    /// Whether this is the whole query of a search that neither filters, sorts, groups nor aggregates its matches.
+    fn is_only_ranked_by(&self, search: &SearchSource) -> bool {
+        let whole_query = search.query.as_ref().and_then(Query::downcast::<KnnQuery>);
+        whole_query.is_some_and(|query| std::ptr::eq(query, self))
+            && search.aggregations.is_none()
+            && search.sort.is_empty()
+            && search.search_after.is_none()
+            && search.scroll.is_none()
+            && search.slice.is_none()
+            && search.post_filter.is_none()
+            && search.alias_filter.is_none()
+            && search.collapse.is_none()
+            && search.min_score.is_none()
+    }
+
     fn check(&self, options: &VectorOptions) -> Result<()> {
         let refuse = |reason: &str| Err(Error::illegal_argument(reason));
         let is_binary = options.data_type == VectorDataType::Binary;
