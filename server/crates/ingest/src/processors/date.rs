@@ -111,7 +111,7 @@ impl Parser {
             match format.as_ref().map_err(Error::clone).and_then(|format| format.parse(text, &zone, &locale)) {
                 Ok(moment) if Timestamp::from_millisecond(moment.millis).is_ok() => {
                     let zone_in_text = match format {
-                        Ok(Format::Pattern { format, reads_zone: true, .. }) if zone_id != "UTC" => format.zone_in(text),
+                        Ok(Format::Pattern { format, reads_zone: true, .. }) if zone_id != "UTC" => format.zone_in(text, Some(&zone)),
                         _ => None,
                     };
                     return Ok(Parsed { moment, zone, zone_id, zone_in_text });

@@ -204,7 +204,7 @@ impl DateFormat {
         }
         let mut last = None;
         for alternative in &self.alternatives {
-            match alternative.parse(text).map(|parts| parts.resolve(rounding, zone)) {
+            match alternative.parse(text, zone).map(|parts| parts.resolve(rounding, zone)) {
                 Some(Ok(moment)) => return Ok(moment),
                 Some(Err(InvalidDate::Late(reason))) => return Err(Error::DateTime { reason }),
                 Some(Err(InvalidDate::Early(reason))) => last = Some(reason),
@@ -224,9 +224,9 @@ impl DateFormat {
         })
     }
 
-    /// Returns the zone or offset in a text.
-    pub fn zone_in(&self, text: &str) -> Option<TimeZone> {
-        self.alternatives.iter().find_map(|alternative| alternative.parse(text))?.zone
+    /// Returns the zone or offset in a text. An abbreviation that the `given` zone uses names that zone.
+    pub fn zone_in(&self, text: &str, given: Option<&TimeZone>) -> Option<TimeZone> {
+        self.alternatives.iter().find_map(|alternative| alternative.parse(text, given))?.zone
     }
 
     /// As [`DateFormat::print_in`], but a pattern prints nanoseconds too.
@@ -322,7 +322,7 @@ fn push_digits(text: &mut String, number: i64, digits: u32) {
 }
 
 impl Alternative {
-    fn parse(&self, text: &str) -> Option<Parts> {
+    fn parse(&self, text: &str, zone: Option<&TimeZone>) -> Option<Parts> {
         match self {
             Alternative::OptionalTime { strict, nanos } => {
                 // In the format with nanoseconds, a time must include seconds.
@@ -330,7 +330,10 @@ impl Alternative {
             }
             Alternative::EpochMillis => parse_epoch(text, 1),
             Alternative::EpochSecond => parse_epoch(text, 1_000),
-            Alternative::Pattern(pattern) => pattern.parse(text),
+            Alternative::Pattern(pattern) => match zone {
+                Some(zone) => pattern.parse_in(text, zone),
+                None => pattern.parse(text),
+            },
         }
     }
 }
@@ -510,7 +513,7 @@ pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
 }
 
 /// Returns an instant at which zones have the same offset. jiff ends with the year 9999, and the calendar repeats every 400 years.
-fn with_same_rules(millis: i64) -> jiff::Timestamp {
+pub(super) fn with_same_rules(millis: i64) -> jiff::Timestamp {
     const CYCLE_MILLIS: i64 = 146_097 * DAY_MILLIS;
     let folded = || jiff::Timestamp::from_millisecond(millis % CYCLE_MILLIS + 10 * CYCLE_MILLIS * millis.signum());
     jiff::Timestamp::from_millisecond(millis).or_else(|_| folded()).unwrap_or(jiff::Timestamp::UNIX_EPOCH)

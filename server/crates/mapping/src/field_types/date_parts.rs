@@ -49,6 +49,10 @@ pub struct Parts {
     pub zone: Option<TimeZone>,
     /// The offset of a text that names a zone after it. It decides, since a zone has two offsets in the hour that is repeated.
     pub(super) offset: Option<TimeZone>,
+    /// Whether the abbreviation of a zone is only noted, to be looked up once the date is known.
+    pub(super) defers_abbreviation: bool,
+    /// That abbreviation.
+    pub(super) abbreviation: Option<String>,
 }
 
 /// Why the fields are not a valid date.

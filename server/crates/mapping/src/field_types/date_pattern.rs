@@ -1,9 +1,10 @@
 //! The subset of Java's date patterns that field formats use: `yyyy-MM-dd HH:mm:ss`, `dd MMM yyyy`, `[.SSS]XXX`.
 
-use super::date::{LENIENT_YEAR_DIGITS_MAX, Scanner};
+use super::date::{LENIENT_YEAR_DIGITS_MAX, Rounding, Scanner};
 use super::date_lenient;
 use super::date_parts::Parts;
-use super::date_zones::{short_offset, zone_name};
+use super::date_zones::{abbreviation, own_offset, short_offset, zone_name};
+use jiff::tz::TimeZone;
 use std::borrow::Cow;
 use tandem_common::budget;
 use tandem_common::locale::{Locale, Names, TextStyle};
@@ -200,8 +201,26 @@ impl Pattern {
 
     /// Returns the fields of a text that matches as a whole.
     pub fn parse(&self, text: &str) -> Option<Parts> {
+        self.parse_into(text, Parts::default())
+    }
+
+    /// As [`Self::parse`], but an abbreviation that `zone` uses has its meaning there: `CST` is Chinese time in Shanghai.
+    pub(super) fn parse_in(&self, text: &str, zone: &TimeZone) -> Option<Parts> {
+        let mut parts = self.parse_into(text, Parts { defers_abbreviation: true, ..Parts::default() })?;
+        let Some(abbreviation) = parts.abbreviation.take() else { return Some(parts) };
+
+        // An offset in the text decides by itself.
+        let (offset_in_text, _) = parts.take_zone();
+        let local = parts.resolve(Rounding::Down, None).ok();
+        let Some(offset) = local.and_then(|local| own_offset(zone, &abbreviation, local.millis)) else { return self.parse(text) };
+        parts.offset = offset_in_text.or(Some(offset));
+        parts.zone = Some(zone.clone());
+        Some(parts)
+    }
+
+    fn parse_into(&self, text: &str, mut parts: Parts) -> Option<Parts> {
         let mut scanner = Scanner { text, at: 0 };
-        let mut parts = Parts { is_of_era: self.is_of_era, ..Parts::default() };
+        parts.is_of_era = self.is_of_era;
         read(&self.pieces, &mut scanner, &mut parts, self)?;
         if parts.week.0.is_some() {
             parts.weeks = self.locale.week();
@@ -399,7 +418,14 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
         b'O' if count == 1 => parts.zone = Some(short_offset(scanner).or_else(|| scanner.offset())?),
         b'Z' if count == 4 && scanner.rest().starts_with("GMT") => parts.zone = Some(scanner.offset()?),
         b'X' | b'x' | b'Z' if !has_name => parts.zone = Some(offset(letter, count, scanner)?),
-        b'z' => parts.offset = parts.zone.replace(zone_name(scanner).or_else(|| scanner.offset())?),
+        b'z' => {
+            if parts.defers_abbreviation {
+                parts.abbreviation = abbreviation(scanner);
+            }
+            if parts.abbreviation.is_none() {
+                parts.offset = parts.zone.replace(zone_name(scanner).or_else(|| scanner.offset())?);
+            }
+        }
         b'V' => parts.offset = parts.zone.replace(scanner.offset()?),
         b'X' | b'x' | b'Z' | b'O' => parts.zone = Some(scanner.offset()?),
         _ => return None,
@@ -408,7 +434,7 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
 }
 
 /// Parses an offset in exactly the form that the pattern requires.
-fn offset(letter: u8, count: usize, scanner: &mut Scanner<'_>) -> Option<jiff::tz::TimeZone> {
+fn offset(letter: u8, count: usize, scanner: &mut Scanner<'_>) -> Option<TimeZone> {
     let takes_z = letter == b'X' || (letter == b'Z' && count == 5);
     let start = scanner.at;
     let zone = scanner.offset()?;

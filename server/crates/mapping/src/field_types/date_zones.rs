@@ -1,7 +1,8 @@
 //! The names of time zones in dates: `EDT`, `Eastern Daylight Time`, `GMT-4`.
 
-use super::date::Scanner;
+use super::date::{Scanner, to_utc, with_same_rules};
 use jiff::tz::{Offset, TimeZone};
+use tandem_common::civil::DAY_MILLIS;
 
 /// The common abbreviations that are no zone ids, by their offset in minutes. `CST` is that of America.
 const ZONE_ABBREVIATIONS: [(i32, &str); 20] = [
@@ -26,6 +27,27 @@ const ZONE_ABBREVIATIONS: [(i32, &str); 20] = [
     (720, "NZST"),
     (780, "NZDT"),
 ];
+
+/// What abbreviations mean in places for which the zone database has only a number, and in a zone that is given as an offset.
+const LOCAL_ABBREVIATIONS: [(i32, &str); 14] = [
+    (-300, "ACT ECT"),
+    (-240, "AMT"),
+    (-180, "FKST WGT"),
+    (120, "IST"),
+    (180, "AST IDT"),
+    (210, "IRST IST"),
+    (240, "AMT GST"),
+    (330, "IST"),
+    (360, "BST"),
+    (390, "MMT"),
+    (480, "CST MST PST"),
+    (600, "EST"),
+    (660, "BST"),
+    (720, "MHT"),
+];
+
+/// The days around a date on which a zone is asked for its abbreviations, so that those of both summer and winter are met.
+const PROBED_DAYS: [i64; 7] = [0, -91, 91, -182, 182, -273, 273];
 
 /// The English names of the most common zones, with their offsets in minutes and their abbreviations.
 const LONG_NAMES: [(i32, &str, &str); 21] = [
@@ -67,6 +89,39 @@ pub(super) fn zone_name(scanner: &mut Scanner<'_>) -> Option<TimeZone> {
     })?;
     scanner.at += length;
     fixed(minutes.into())
+}
+
+/// Parses a word that may be the abbreviation of a zone, such as `CST` or `ChST`, but not the beginning of `UTC+1` or `EST5EDT`.
+pub(super) fn abbreviation(scanner: &mut Scanner<'_>) -> Option<String> {
+    let word = scanner.rest().split(|letter: char| !letter.is_ascii_alphanumeric() && !"/_+-".contains(letter)).next()?;
+    let is_capital = |letter: char| letter.is_ascii_uppercase();
+    let is_word = (3..=5).contains(&word.len()) && word.bytes().all(|letter| letter.is_ascii_alphabetic());
+    if !is_word || !word.starts_with(is_capital) || !word.ends_with(is_capital) {
+        return None;
+    }
+
+    let word = word.to_owned();
+    scanner.at += word.len();
+    Some(word)
+}
+
+/// Returns the offset that an abbreviation has in `zone` around a local time, if the zone uses it.
+pub(super) fn own_offset(zone: &TimeZone, abbreviation: &str, local_millis: i64) -> Option<TimeZone> {
+    let instant = to_utc(local_millis, Some(zone), None);
+    for days in PROBED_DAYS {
+        let info = zone.to_offset_info(with_same_rules(instant.saturating_add(days * DAY_MILLIS)));
+        if info.abbreviation() == abbreviation {
+            return Some(TimeZone::fixed(info.offset()));
+        }
+    }
+
+    // A zone that has an abbreviation of its own does not go by another: `CST` is not Chinese time in Perth.
+    let info = zone.to_offset_info(with_same_rules(instant));
+    if !info.abbreviation().starts_with(['+', '-']) {
+        return None;
+    }
+    let (_, names) = LOCAL_ABBREVIATIONS.iter().find(|(minutes, _)| minutes * 60 == info.offset().seconds())?;
+    names.split(' ').any(|name| name == abbreviation).then(|| TimeZone::fixed(info.offset()))
 }
 
 /// Parses `GMT+1` or `GMT+5:30`.

@@ -46,7 +46,7 @@ fn from_time_ago(text: &str) -> Option<String> {
 pub(super) fn zone_warning(text: &str) -> Option<String> {
     let iso = to_iso(text);
     let date = iso.split("||").next()?;
-    if date.get(4..5) != Some("-") || DateFormat::default().zone_in(date).is_some() {
+    if date.get(4..5) != Some("-") || DateFormat::default().zone_in(date, None).is_some() {
         return None;
     }
     Some(format!("[{text}] has no time zone, and is read as UTC: [{}]", iso_time(parse_time(text).ok()?)))
