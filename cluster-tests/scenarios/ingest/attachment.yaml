@@ -22,7 +22,7 @@ scenarios:
           docs.4.error.reason: field [data] is null, cannot parse.
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 
-  - name: mail and XML give their text, and a file that cannot be read is indexed with the reason
+  - name: mail and XML give their text, and a file without text is indexed with the reason
     steps:
       - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, remove_binary: true}}]}, status: 200}
       - do: POST /_ingest/pipeline/ingest-files/_simulate
@@ -36,17 +36,42 @@ scenarios:
           docs.0.doc._source.attachment.content_type: message/rfc822
           docs.1.doc._source.attachment.content: Tides Ann & Bo
         absent: [docs.0.doc._source.attachment.tandem]
-      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files&refresh=true', body: {data: 'JVBERi0xLjQgdG9ybg=='}, status: 201}
+      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files&refresh=true', body: {data: 'R0lGODlhAQABAA=='}, status: 201}
       - {do: 'GET /ingest-files/_count?q=_exists_:attachment.tandem.unread', status: 200, match: {count: 1}}
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 
-  - name: a strict mapping takes a file that cannot be read without the reason
+  - name: a strict mapping takes a file without text, and leaves the reason out
     steps:
       - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, remove_binary: true, properties: [content_type]}}]}, status: 200}
       - {do: PUT /ingest-files, body: {mappings: {dynamic: strict, properties: {attachment: {properties: {content_type: {type: keyword}}}}}}, status: 200}
-      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files', body: {data: 'JVBERi0xLjQgdG9ybg=='}, status: 201}
-      - {do: GET /ingest-files/_doc/1, status: 200, match: {_source: {attachment: {content_type: application/pdf}}}}
+      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files', body: {data: 'R0lGODlhAQABAA=='}, status: 201}
+      - {do: GET /ingest-files/_doc/1, status: 200, match: {_source: {attachment: {content_type: image/gif}}}}
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
+
+  - name: a damaged file fails its document, and so does whatever remove_binary would lose
+    steps:
+      - do: POST /_ingest/pipeline/_simulate
+        body:
+          pipeline:
+            processors:
+              - {attachment: {field: kept, ignore_missing: true}}
+              - {attachment: {field: removed, ignore_missing: true, remove_binary: true}}
+          docs:
+            - {_source: {removed: 'JVBERi0xLjQgdG9ybg=='}}
+            - {_source: {kept: 'JVBERi0xLjQgdG9ybg=='}}
+            # XML that breaks off, bytes of no known type, and a message with a damaged PDF.
+            - {_source: {kept: 'PD94bWwgdmVyc2lvbj0iMS4wIj8+PGE+VGlkZXM8L2E+PGIgYz0i'}}
+            - {_source: {removed: 'AAECAwAAAAQFBgAAAQIDBw=='}}
+            - {_source: {removed: &mail 'RnJvbTogQW5uIDxhbm5AZXhhbXBsZS5vcmc+DQpTdWJqZWN0OiBGZXJyeQ0KTUlNRS1WZXJzaW9uOiAxLjANCkNvbnRlbnQtVHlwZTogbXVsdGlwYXJ0L21peGVkOyBib3VuZGFyeT1iDQoNCi0tYg0KDQpTZWUgdGhlIGZpbGUNCi0tYg0KQ29udGVudC1UeXBlOiBhcHBsaWNhdGlvbi9wZGY7IG5hbWU9YS5wZGYNCg0KJVBERi0xLjQgdG9ybg0KLS1iLS0NCg=='}}
+            - {_source: {kept: *mail}}
+        status: 200
+        match:
+          docs.0.error.reason: Error parsing document in field [removed]
+          docs.1.error.reason: Error parsing document in field [kept]
+          docs.2.error.reason: Error parsing document in field [kept]
+          docs.3.error.reason: Error parsing document in field [removed]
+          docs.4.error.reason: Error parsing document in field [removed]
+        regex: {docs.5.doc._source.attachment.tandem.unread: 'a\.pdf'}
 
   - name: a file that cannot be read runs on_failure where there is one
     steps:

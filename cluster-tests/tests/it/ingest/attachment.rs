@@ -18,7 +18,7 @@ fn simulated(node: &TestNode, file: &[u8]) -> Value {
 
 #[test]
 #[ignore = "ci"]
-fn each_format_gives_its_text_and_a_damaged_file_keeps_its_document() {
+fn each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
     let (node, folder) = (TestNode::start(NODE, "attachment"), tempfile::tempdir().unwrap());
     let unpacked = Command::new("tar").arg("xzf").arg(crate_path("data/attachments.tar.gz")).arg("-C").arg(folder.path()).status();
     assert!(unpacked.unwrap().success());
@@ -41,13 +41,15 @@ fn each_format_gives_its_text_and_a_damaged_file_keeps_its_document() {
         assert!(found["content_type"].as_str().unwrap().ends_with(content_type), "{name}: {found}");
         assert_eq!((&found["title"], &found["language"]), (&json!("Harbour report"), &json!("en")), "{name}");
         let cut = simulated(&node, &file[..file.len() / 2]);
-        assert!(cut["doc"]["_source"]["attachment"].is_object(), "{name}: {cut}");
+        // The beginning of a text is a text too.
+        let is_text = matches!(name, "note.html" | "note.rtf");
+        assert_eq!(cut["error"].is_object(), !is_text, "{name}: {cut}");
     }
 }
 
 #[test]
 #[ignore = "ci"]
-fn a_file_that_unpacks_without_end_is_left_unread() {
+fn a_file_that_unpacks_without_end_fails() {
     let node = TestNode::start(NODE, "attachment-limit");
     let mut packer = ZlibEncoder::new(Vec::new(), Compression::fast());
     packer.write_all(&[b' '; 1 << 20]).unwrap();
@@ -61,8 +63,5 @@ fn a_file_that_unpacks_without_end_is_left_unread() {
     );
     let file = [head.as_bytes(), &packed, b"\nendstream endobj\ntrailer <</Root 1 0 R/Size 5>>\n%%EOF\n"].concat();
     let found = simulated(&node, &file);
-    assert!(
-        found["doc"]["_source"]["attachment"]["tandem"]["unread"].as_str().is_some_and(|reason| reason.contains("unpacks to more than")),
-        "{found}"
-    );
+    assert!(found["error"].to_string().contains("unpacks to more than"), "{found}");
 }

@@ -48,8 +48,6 @@ pub struct Document {
     allowance: Allowance,
     /// The maps in it that have [`NOTES`].
     annotated: Vec<Value>,
-    /// Whether a failure of the processor that is running would reach an `on_failure`.
-    pub(crate) has_failure_handler: bool,
 }
 
 impl Document {
@@ -85,14 +83,7 @@ impl Document {
             fields.set_entry(key, value)?;
         }
         ingest.set_entry("timestamp", Value::date_millis(clock::wall_millis()))?;
-        Ok(Document {
-            fields,
-            ingest,
-            scripts: Arc::clone(&state.scripts),
-            allowance: Allowance::UNUSED,
-            annotated: Vec::new(),
-            has_failure_handler: false,
-        })
+        Ok(Document { fields, ingest, scripts: Arc::clone(&state.scripts), allowance: Allowance::UNUSED, annotated: Vec::new() })
     }
 
     /// Returns `_index`.

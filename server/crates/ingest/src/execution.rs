@@ -93,10 +93,7 @@ impl<'a> Execution<'a> {
     fn pipeline(&mut self, pipeline: Arc<Pipeline>, document: &mut Document) -> Outcome {
         let outer = swap_ingest_entry(document, "pipeline", Some(pipeline.id.as_str().into()));
         self.stack.push(Arc::clone(&pipeline));
-        let has_outer_handler = document.has_failure_handler;
-        document.has_failure_handler |= !pipeline.on_failure.is_empty();
         let outcome = self.all(&pipeline.processors, document);
-        document.has_failure_handler = has_outer_handler;
         let outcome = outcome.or_else(|failure| self.handle(failure, &pipeline.on_failure, document));
         self.stack.pop();
         swap_ingest_entry(document, "pipeline", outer);
@@ -135,10 +132,7 @@ impl<'a> Execution<'a> {
             }
         }
         let running = (!self.is_simulated).then(|| processor.metric.begin());
-        let has_outer_handler = document.has_failure_handler;
-        document.has_failure_handler = !processor.ignore_failure && (has_outer_handler || !processor.on_failure.is_empty());
         let outcome = self.step(processor, document);
-        document.has_failure_handler = has_outer_handler;
         let Err(failure) = outcome else { return outcome };
         if running.is_some() {
             processor.metric.fail();

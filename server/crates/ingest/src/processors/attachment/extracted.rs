@@ -31,6 +31,10 @@ pub(super) struct Extracted {
     pub(super) date: String,
     /// What could not be read, and why.
     pub(super) unread: Vec<String>,
+    /// The first damage that a reader has gone past. It fails the file when the reader is done.
+    pub(super) damage: Option<String>,
+    /// The first reason to think that the bytes hold text which was not read, although the file does not fail.
+    pub(super) loss: Option<String>,
     /// It is shared with the files within this one.
     pub(super) unpacked: Unpacked,
     depth: usize,
@@ -80,15 +84,9 @@ impl Extracted {
         }
     }
 
-    /// Notes the error of a reader, unless it is one for a lack of memory.
-    pub(super) fn note_failure(&mut self, outcome: Result<()>) -> Result<()> {
-        match outcome {
-            Err(error) if error.status() != 429 => {
-                self.note(&error.to_string());
-                Ok(())
-            }
-            other => other,
-        }
+    /// Says that the file is damaged.
+    pub(super) fn note_damage(&mut self, reason: &str) {
+        self.damage.get_or_insert_with(|| reason.to_owned());
     }
 
     /// Adds the text of a part or of a file within this one, but not its properties. `name` may be empty.
@@ -102,11 +100,24 @@ impl Extracted {
             return Ok(());
         }
         let mut inner = Extracted { unpacked: self.unpacked.clone(), depth: self.depth + 1, ..Extracted::new(self.chars_max - self.chars) };
-        let outcome = read(&mut inner);
-        inner.note_failure(outcome)?;
+        let damage = match read(&mut inner) {
+            Ok(()) => inner.damage.take(),
+            // The limits are those of the outermost file, whose remaining text would be missing too.
+            Err(error) if error.status() == 429 || self.unpacked.left() == 0 => return Err(error),
+            Err(error) => Some(error.to_string()),
+        };
+        if let Some(damage) = damage {
+            inner.note(&damage);
+            inner.loss = Some(damage);
+        }
+
         self.push_line(&inner.content);
+        let named = |reason: String| if name.is_empty() { reason } else { format!("[{name}]: {reason}") };
         for reason in inner.unread {
-            self.note(&if name.is_empty() { reason } else { format!("[{name}]: {reason}") });
+            self.note(&named(reason));
+        }
+        if self.loss.is_none() {
+            self.loss = inner.loss.map(named);
         }
         Ok(())
     }

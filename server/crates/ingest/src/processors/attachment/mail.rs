@@ -164,7 +164,7 @@ impl<'a> Part<'a> {
         let encoding = self.headers.as_ref().and_then(|headers| headers.content_transfer_encoding()).unwrap_or_default();
         match encoding.trim().to_ascii_lowercase().as_str() {
             "base64" => Cow::Owned(base64_decode(self.body).unwrap_or_else(|| {
-                out.note("the base64 of a part is damaged");
+                out.note_damage("the base64 of a part is damaged");
                 Vec::new()
             })),
             "quoted-printable" => Cow::Owned(unquoted(self.body)),

@@ -1,8 +1,8 @@
 //! `attachment`: the text and the properties of a file in a base64 field.
 //!
 //! Libraries read the containers: ZIP, compound files, PDF objects, XML, HTML and the headers of mail. The walks through their contents are ours, because they
-//! must stop at `indexed_chars` and stay within the budget of the request. A file that cannot be read gives what was read
-//! until then, and the reason in `tandem.unread`, unless an `on_failure` waits for it.
+//! must stop at `indexed_chars` and stay within the budget of the request. A damaged or encrypted file fails its
+//! document. What has no text, and a damaged file within a message, is named in `tandem.unread`.
 
 mod cell_dates;
 mod compound;
@@ -71,7 +71,10 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
             Some((path, value)) => value.as_i64().ok_or_else(|| cannot_cast(path, &value, "java.lang.Integer"))?,
             None => chars.into(),
         };
-        let extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX), document.has_failure_handler);
+        let mut extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX));
+        if removes_binary {
+            extracted = extracted.and_then(refuse_unread_parts);
+        }
         let extracted = extracted.map_err(|cause| match cause.status() {
             429 => cause,
             _ => Error::Parse { reason: format!("Error parsing document in field [{}]", field.path), cause: Some(Box::new(cause)) },
@@ -98,12 +101,18 @@ fn file_bytes(field: &Field, document: &Document) -> Result<Option<Vec<u8>>> {
     decoded.map(Some).map_err(|error| because(format!("field [{}] is not base64", field.path), Error::illegal_argument(error.to_string())))
 }
 
-/// Fails only for a lack of memory, unless the pipeline has a handler for failures.
-fn extract(bytes: &[u8], chars_max: usize, has_handler: bool) -> Result<Extracted> {
+fn extract(bytes: &[u8], chars_max: usize) -> Result<Extracted> {
     let mut out = Extracted::new(chars_max);
-    let outcome = read_file(bytes, &mut out);
-    let outcome = if has_handler { outcome } else { out.note_failure(outcome) };
-    outcome.map(|()| out)
+    read_file(bytes, &mut out)?;
+    Ok(out)
+}
+
+/// Fails if the file holds something that could not be read, since that would be lost with its bytes.
+fn refuse_unread_parts(extracted: Extracted) -> Result<Extracted> {
+    match &extracted.loss {
+        Some(reason) => fail(format!("{reason}, and [remove_binary] would drop its bytes")),
+        None => Ok(extracted),
+    }
 }
 
 /// Reads a file of any format, also one that is attached to a message.
@@ -128,8 +137,19 @@ fn read_file(bytes: &[u8], out: &mut Extracted) -> Result<()> {
         drop(budget::pass_on(payload));
         fail("the file is damaged".to_owned())
     })?;
-    if !bytes.is_empty() && !out.is_full() && out.unread.is_empty() && out.content().trim().is_empty() {
-        out.note(&format!("no text was found in a file of type [{}]", out.content_type));
+    if let Some(damage) = out.damage.take() {
+        return fail(damage);
+    }
+
+    if !bytes.is_empty() && !out.is_full() && out.content().trim().is_empty() {
+        let reason = format!("no text was found in a file of type [{}]", out.content_type);
+        // A file of no known type may be one whose beginning is damaged.
+        if out.content_type == "application/octet-stream" || !out.unread.is_empty() {
+            out.loss.get_or_insert_with(|| reason.clone());
+        }
+        if out.unread.is_empty() {
+            out.note(&reason);
+        }
     }
     Ok(())
 }

@@ -131,11 +131,10 @@ impl<'a> Pages<'a, '_> {
         Ok(())
     }
 
-    /// A damaged stream counts as empty, as in a viewer.
     fn unpack(&mut self, stream: &Stream) -> Result<Vec<u8>> {
         let content = match stream.get_plain_content_with_limit(self.unpacked.left() / 2) {
             Err(lopdf::Error::Decompress(DecompressError::MemoryLimitExceeded { .. })) => return Err(Unpacked::exceeded()),
-            content => content.inspect_err(|_| self.out.note("a part of a page is damaged")).unwrap_or_default(),
+            content => content.inspect_err(|_| self.out.note_damage("a part of a page is damaged")).unwrap_or_default(),
         };
         // Operators take longer to parse than XML, and even an empty stream takes some time.
         self.unpacked.add(2 * content.len().max(stream.content.len()) + 256).map(|()| content)

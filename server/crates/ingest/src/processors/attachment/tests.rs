@@ -5,7 +5,7 @@ use base64::Engine as _;
 use std::io::{Cursor, Write as _};
 
 fn read(file: impl AsRef<[u8]>) -> Extracted {
-    extract(file.as_ref(), 100_000, false).unwrap()
+    extract(file.as_ref(), 100_000).unwrap()
 }
 
 fn words(found: &Extracted) -> String {

@@ -58,7 +58,7 @@ pub(super) fn read(text: &str, out: &mut Extracted) {
             }
             Ok(Event::Eof) => break,
             Ok(_) => {}
-            Err(error) => return out.note(&format!("the XML is damaged: {error}")),
+            Err(error) => return out.note_damage(&format!("the XML is damaged: {error}")),
         }
     }
 }
