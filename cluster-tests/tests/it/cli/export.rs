@@ -37,3 +37,21 @@ fn an_export_loads_to_the_same_documents_ids_routing_and_mapping() {
         .ends_with(0)
         .says(&[r#"{"_index":"old","_id":"4","_routing":"r","_source":{"n":4,"#, "1 document of"]);
 }
+
+#[test]
+fn an_export_loses_no_field_and_no_type_unasked() {
+    let node = TestNode::start(NODE, "export-losses");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("a.ndjson").display().to_string();
+
+    node.must(200, "PUT", "/filtered", Some(&json!({"mappings": {"_source": {"excludes": ["secret"]}}})));
+    at(&node, &format!("export filtered {file}")).ends_with(1).says(&["--accept-filtered-source"]);
+    at(&node, "export filtered --accept-filtered-source").ends_with(0);
+
+    node.must(201, "PUT", "/logs-1/_doc/1", Some(&json!({"price": 0.5})));
+    node.must(201, "PUT", "/logs-2/_doc/2", Some(&json!({"price": 7})));
+    at(&node, &format!("export logs-* {file}")).ends_with(0);
+    at(&node, &format!("load all {file}")).ends_with(1).says(&["[price] has the types long and float", "--type price=float"]);
+    at(&node, &format!("load all {file} --type price=float")).ends_with(0);
+    assert_eq!(node.must(200, "GET", "/all/_count?q=price:0.5", None)["count"], 1);
+}

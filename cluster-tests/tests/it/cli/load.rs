@@ -41,8 +41,8 @@ fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     fs::write(path("f.csv"), "n,total\n80,1\n12a,2\n").unwrap();
     fs::write(path("g.json"), r#"[{"n": "12b"}]"#).unwrap();
     let odd = format!("load orders {} {} --refused {}", path("f.csv"), path("g.json"), path("refused"));
-    at(&node, &odd).ends_with(1).says(&["say --ignore-malformed n", "2 rows refused for a value", "--once --ignore-malformed FIELD"]);
-    at(&node, &format!("{odd} --once --ignore-malformed n")).ends_with(0).says(&[
+    at(&node, &odd).ends_with(1).says(&["say --ignore-malformed n", "2 rows refused for a value", "with --ignore-malformed FIELD"]);
+    at(&node, &format!("{odd} --ignore-malformed n")).ends_with(0).says(&[
         "2 rows loaded",
         "1 row already there",
         "2 documents with a malformed",
@@ -64,6 +64,32 @@ fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
 }
 
 #[test]
+fn a_load_into_an_existing_index_asks_what_the_mapping_does_not_answer() {
+    let node = TestNode::start(NODE, "existing");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("rows");
+    let load = |rows: &str, options: &str| {
+        fs::write(&file, rows).unwrap();
+        at(&node, format!("load sales {} --id id {options}", file.display()).trim_end())
+    };
+    let properties = json!({"total": {"type": "double"}, "items": {"type": "long"}, "day": {"type": "date"}});
+    node.must(200, "PUT", "/sales", Some(&json!({"mappings": {"properties": properties}})));
+
+    load("id;total\n1;12.400\n", "").ends_with(1).says(&["[12.400]", "--decimal"]);
+    load("id;items\n1;12.000\n", "").ends_with(1).says(&["[12.000]", "--decimal"]);
+    load("id;day\n1;24/03/05\n", "").ends_with(1).says(&["--date-format"]);
+    load("id;day\n1;20240305\n", "").ends_with(1).says(&["since 1970", "--date-format day=yyyyMMdd"]);
+    load(r#"{"id": 1, "items": 0.99}"#, "").ends_with(1).says(&["without their fractions", "--type items=long"]);
+    node.must(404, "GET", "/sales/_doc/1", None);
+
+    load(r#"{"id": 1, "items": 0.99}"#, "--type items=long").ends_with(0);
+    load("id;total\n1;12.400\n", "--decimal comma").ends_with(0);
+    load("id;items\n2;12.400\n", "").ends_with(0);
+    assert_eq!(node.must(200, "GET", "/sales/_source/1", None)["total"], 12_400);
+    assert_eq!(node.must(200, "GET", "/sales/_source/2", None)["items"], 12_400);
+}
+
+#[test]
 fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
     let (node, folder) = (TestNode::start(NODE, "repeat"), tempfile::tempdir().unwrap());
     let here = |words: &str| run(command(words).env("TANDEM_URL", node.url()).current_dir(folder.path()));
@@ -78,13 +104,13 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
     here("load costs jan.csv --dry-run").ends_with(0).says(&["marks changed in [cost] (2), such as [12,5] -> [12.5] in line 2"]);
     here("load costs jan.csv --once").ends_with(0).says(&["0 rows loaded", "2 rows already there"]);
     here("load costs jan.csv --again").ends_with(0).says(&["costs has 2 documents already", "2 rows loaded"]);
-    here("load costs jan.csv").ends_with(0).says(&["2 rows loaded", "2 rows already there", "and added again"]);
-    assert_eq!(count("costs"), 6);
+    here("load costs jan.csv").ends_with(0).says(&["0 rows loaded", "2 rows already there"]);
+    assert_eq!(count("costs"), 4);
 
     node.must(200, "PUT", "/rolled-000001", Some(&json!({"aliases": {"rolled": {"is_write_index": true}}})));
     here("load rolled jan.csv").ends_with(0);
     node.must(200, "POST", "/rolled/_rollover", None);
-    here("load rolled jan.csv feb.csv --once").ends_with(0).says(&["1 row loaded", "2 rows already there"]);
+    here("load rolled jan.csv feb.csv").ends_with(0).says(&["1 row loaded", "2 rows already there"]);
 
     // The pipeline sends the last row to an index that takes no writes, which ends the load.
     let block = |is_blocked: bool| node.must(200, "PUT", "/costs/_settings", Some(&json!({"index.blocks.write": is_blocked})));
@@ -92,7 +118,7 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
     node.must(200, "PUT", "/_ingest/pipeline/divert", Some(&divert));
     block(true);
     write("n.json", "{\"n\":0,\"_id\":\"a\",\"_routing\":\"r\"}\n{\"n\":1}\n{\"n\":2}\n{\"n\":3}\n");
-    let load = "load numbers n.json --pipeline divert --once";
+    let load = "load numbers n.json --pipeline divert";
     let journals = || tandem_common::env::fs::list(folder.path()).unwrap().into_iter().find(|name| name.ends_with(".undo"));
     for _ in 0..2 {
         here(load).ends_with(1).says(&["ended after 3 rows", "To undo it: tandem load numbers --undo numbers-"]);
@@ -121,7 +147,7 @@ fn interrupt(node: &TestNode, files: &str, end: &str, rest: &str) {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
     let load = || {
-        let mut load = command(&format!("load stuck {files} --once"));
+        let mut load = command(&format!("load stuck {files}"));
         load.env("TANDEM_URL", node.url()).current_dir(folder.path());
         load
     };
@@ -159,10 +185,10 @@ fn a_load_stops_at_its_limits_and_names_the_way_out() {
     fs::write(&file, format!("{document}\n{document}\n")).unwrap();
     node.must(200, "PUT", "/old", None);
     for index in ["new", "old"] {
-        let load = format!("load {index} {file} --once");
+        let load = format!("load {index} {file}");
         let refused = at(&node, &load).ends_with(1);
-        refused.says(&["Limit of total fields", "with --once: tandem req PUT"]);
-        in_shell(&node, refused.errors.split_once("with --once: ").unwrap().1).ends_with(0);
+        refused.says(&["Limit of total fields", "load again: tandem req PUT"]);
+        in_shell(&node, refused.errors.split_once("load again: ").unwrap().1).ends_with(0);
         at(&node, &load).ends_with(0).says(&["2 rows loaded"]);
     }
 }

@@ -45,6 +45,9 @@ pub struct Arguments {
     /// Replace the file if it exists
     #[arg(long)]
     overwrite: bool,
+    /// Export an index that keeps some fields out of _source, although the file will lack them
+    #[arg(long)]
+    accept_filtered_source: bool,
     /// How many documents are read at a time; fewer if they are very large
     #[arg(long, value_name = "NUMBER", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
     page_size: u32,
@@ -161,7 +164,7 @@ async fn export(
     write: &mut dyn FnMut(&[u8]) -> io::Result<()>,
 ) -> Result<u64> {
     let (index, size) = (segment(&arguments.index), arguments.page_size);
-    let mut header = header_of(api, &index).await?;
+    let mut header = header_of(api, arguments).await?;
     // A user who may only read gets what any search would find.
     let _ = api.call("POST", &format!("/{index}/_refresh"), None).await;
     let query = arguments.query.as_ref().map_or(String::new(), |query| format!("&q={}", segment(query)));
@@ -187,7 +190,8 @@ async fn export(
 }
 
 /// Describes the indices behind a name, as far as the user may see them. The last by name, which is the newest of a series, decides.
-async fn header_of(api: &Api, index: &str) -> Result<ExportHeader> {
+async fn header_of(api: &Api, arguments: &Arguments) -> Result<ExportHeader> {
+    let index = segment(&arguments.index);
     let read = async |what: &str, path: String| match api.get(&path).await {
         Err(error) if error.status() == 403 => {
             complain(&format!("the export will lack the {what}: {error}"));
@@ -198,11 +202,16 @@ async fn header_of(api: &Api, index: &str) -> Result<ExportHeader> {
     let mappings = read("mapping", format!("/{index}/_mapping")).await?;
     let settings = read("settings", format!("/{index}/_settings?flat_settings=true")).await?;
     let (mut header, mut indices) = (ExportHeader::default(), entries(&mappings).collect::<Vec<_>>());
+    header.lacks_mapping = mappings.is_null();
     indices.sort_by_key(|(name, _)| *name);
     for (name, found) in indices.into_iter().rev() {
         let mapping = &found["mappings"];
-        if ["includes", "excludes"].iter().any(|filter| !mapping["_source"][*filter][0].is_null()) {
-            complain(&format!("[{name}] keeps some fields out of _source, so the export will lack them"));
+        let is_filtered = ["includes", "excludes"].iter().any(|filter| !mapping["_source"][*filter][0].is_null());
+        if is_filtered && !arguments.accept_filtered_source {
+            return Err(Error::illegal_argument(format!(
+                "[{name}] keeps some fields out of _source, so the export would lack them. A snapshot keeps them; \
+                 --accept-filtered-source exports the rest."
+            )));
         }
         header.add_index(mapping, &settings[name]["settings"]);
     }

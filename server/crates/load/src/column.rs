@@ -110,11 +110,9 @@ impl Column<'_> {
         (certain.unwrap_or(likeliest), question)
     }
 
-    /// The likeliest decimal mark of ambiguous numbers that must be whole. `12.000` is whole with either, and a sheet may have
-    /// true fractions among them.
+    /// The decimal mark with which its ambiguous numbers are whole.
     pub(crate) fn mark_of_whole_numbers(&self) -> DecimalMark {
-        let is_point = self.survey.reader.is_workbook() || (self.has_commas() && !self.tally.has_ambiguous_fractions);
-        if is_point { DecimalMark::Point } else { self.written_mark().other() }
+        self.written_mark().other()
     }
 
     /// Whether its dates are like `24/03/05`: the day is likely to come first, but the year may.

@@ -75,7 +75,7 @@ pub struct Item {
 
 impl Item {
     /// Leaves it to the server to generate an id, unless the row has one of its own.
-    pub fn remove_row_id(&mut self) {
+    fn remove_row_id(&mut self) {
         if let Some(id) = self.row_id.take() {
             row_ids::remove(&mut self.bulk, &id);
         }

@@ -3,6 +3,7 @@
 use super::mapping::is_object;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 use tandem_common::budget;
 
 /// How the line begins.
@@ -31,6 +32,12 @@ pub struct ExportHeader {
     pub documents: u64,
     pub(crate) mappings: Map<String, Value>,
     pub(crate) settings: Map<String, Value>,
+    /// Whether the user who exported it was not allowed to read the mapping.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_mapping: bool,
+    /// The types of each field that has several in the indices.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) conflicts: BTreeMap<String, Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -39,13 +46,26 @@ struct Line {
 }
 
 impl ExportHeader {
-    /// Adds an index by its mapping and its flat settings. Where indices differ, the one that was added first decides.
+    /// Adds an index by its mapping and its flat settings. Where indices differ in more than a type, the one that was added first decides.
     pub fn add_index(&mut self, mapping: &Value, settings: &Value) {
+        self.note_conflicts(&mapping["properties"]);
         fill_in(&mut self.mappings, &mapping["properties"], &Value::Null);
         add_options(&mut self.mappings, mapping.as_object().unwrap_or(&Map::new()), &Value::Null);
         for (key, value) in settings.as_object().into_iter().flatten() {
             if KEPT_SETTINGS.iter().any(|kept| key.starts_with(kept)) {
                 self.settings.entry(key).or_insert_with(|| value.clone());
+            }
+        }
+    }
+
+    fn note_conflicts(&mut self, properties: &Value) {
+        let known: BTreeMap<String, String> =
+            leaves(self.properties(), "").into_iter().map(|(name, field_type)| (name, field_type.to_owned())).collect();
+        for (name, field_type) in leaves(properties, "") {
+            let Some(first) = known.get(&name).filter(|first| *first != field_type) else { continue };
+            let types = self.conflicts.entry(name).or_insert_with(|| vec![first.clone()]);
+            if !types.iter().any(|listed| listed == field_type) {
+                types.push(field_type.to_owned());
             }
         }
     }

@@ -1,6 +1,4 @@
-//! Warns of values that the server takes, but indexes with another meaning: `20240305` as a time in 1970, or `0.99` as 0.
-//!
-//! Their rows are not refused, since a script may have loaded them so for years.
+//! Finds values that the server takes, but indexes with another meaning: `20240305` as a time in 1970, or `0.99` as 0.
 
 use super::column::Column;
 use super::conversion::SERIAL;
@@ -27,16 +25,30 @@ pub(crate) struct Target<'a> {
     pub(crate) converter: Option<&'a Converter<'a>>,
 }
 
+/// What a field does to the values of a column.
+#[derive(Default)]
+pub(crate) struct Findings {
+    /// The values would mean something else than in the file, so the load asks.
+    pub(crate) changed_meanings: Vec<Question>,
+    /// What its type is known for, such as the precision of a `float`, and what concerns only a subfield.
+    pub(crate) warnings: Vec<Question>,
+}
+
 impl Target<'_> {
-    /// Returns the warnings for the field and its subfields. The length of a text is left to [`Self::notes`].
-    pub(crate) fn warnings(&self) -> Vec<Question> {
+    /// Examines the field and its subfields. The length of a text is left to [`Self::notes`].
+    pub(crate) fn findings(&self) -> Findings {
         let of_subfield = |(name, definition): (&String, &Value)| {
             let field_type = definition["type"].as_str().filter(|kind| *kind != "keyword" || self.field_type != "text")?;
-            let warning = Target { field_type, definition, ..*self }.warning()?;
+            let subfield = Target { field_type, definition, ..*self };
+            let warning = subfield.changed_meaning().or_else(|| subfield.lost_detail())?;
             Some(Question { text: format!("{}; this concerns only its subfield {}", warning.text, shown(name)), choices: Vec::new() })
         };
-        let of_subfields = self.definition["fields"].as_object().into_iter().flatten().filter_map(of_subfield);
-        self.warning().into_iter().chain(own_format::warnings(self.column, self.definition, self.converter)).chain(of_subfields).collect()
+
+        let mut findings = own_format::findings(self.column, self.definition, self.converter);
+        findings.changed_meanings.extend(self.changed_meaning());
+        findings.warnings.extend(self.lost_detail());
+        findings.warnings.extend(self.definition["fields"].as_object().into_iter().flatten().filter_map(of_subfield));
+        findings
     }
 
     /// Says what is lost in the index, but is too common for a warning.
@@ -64,12 +76,11 @@ impl Target<'_> {
         time.into_iter().chain(self.definition["fields"].as_object().into_iter().flatten().filter_map(of_subfield)).collect()
     }
 
-    fn warning(&self) -> Option<Question> {
+    fn changed_meaning(&self) -> Option<Question> {
         if self.definition["index"] == false {
             return None;
         }
         budget::spend(16);
-        let rounded = |kind: Trait| self.say(|seen| seen.kind == kind, "are indexed with fewer digits");
         match self.field_type.trim_end_matches("_range") {
             "date" | "date_nanos" => self.of_epochs(),
             whole if WHOLE_TYPES.contains(&whole) || whole == "unsigned_long" => {
@@ -77,6 +88,18 @@ impl Target<'_> {
                 self.say(is_cut, "are indexed without their fractions")
                     .or_else(|| self.say(|seen| seen.kind == Trait::WholePercent, "are divided by 100"))
             }
+            "boolean" => self.say(|seen| seen.kind == Trait::Empty, "are indexed as false"),
+            "geo_point" => self.of_points(),
+            _ => None,
+        }
+    }
+
+    fn lost_detail(&self) -> Option<Question> {
+        if self.definition["index"] == false {
+            return None;
+        }
+        let rounded = |kind: Trait| self.say(|seen| seen.kind == kind, "are indexed with fewer digits");
+        match self.field_type.trim_end_matches("_range") {
             "half_float" => rounded(Trait::BeyondHalfFloat),
             "float" => rounded(Trait::BeyondFloat),
             "double" => rounded(Trait::BeyondDouble),
@@ -88,25 +111,29 @@ impl Target<'_> {
                 };
                 self.say(is_finer, &format!("may be rounded in the index, by the scaling factor {factor}"))
             }
-            "boolean" => self.say(|seen| seen.kind == Trait::Empty, "are indexed as false"),
-            "geo_point" => self.of_points(),
             "keyword" => self.of_lengths(),
             _ => None,
         }
     }
 
-    /// Warns where the index chooses the type of a column of fractions: `long` for a whole first value, and otherwise `float`.
-    pub(crate) fn warning_of_dynamic_type(&self) -> Option<Question> {
+    /// Examines a column of fractions whose type the index chooses: `long` for a whole first value, and otherwise `float`.
+    pub(crate) fn findings_of_dynamic_type(&self) -> Findings {
         let Column { survey, name, tally, .. } = self.column;
-        let first = tally.patterns.iter().find_map(|pattern| self.sent(&pattern.example.1, pattern.origin))?;
-        let risk = if first.parse::<i64>().is_ok() {
-            format!("{} for a sign of long, which would cut off the fractions below it", shown(&first))
-        } else {
-            let seen = tally.traits.sightings.iter().find(|seen| seen.kind == Trait::BeyondFloat && self.keeps(seen))?;
-            format!("float, which would round {} in line {}", shown(&seen.written), seen.line)
-        };
-        let text = format!("{}: the index chooses the type of {}, and may take {risk}", survey.name, shown(name));
-        (self.field_type == "double").then(|| Question::new(text, self.converter.map(|_| ("type", format!("{name}=double")))))
+        let mut findings = Findings::default();
+        if self.field_type != "double" {
+            return findings;
+        }
+        let Some(first) = tally.patterns.iter().find_map(|pattern| self.sent(&pattern.example.1, pattern.origin)) else { return findings };
+
+        let subject = format!("{}: the index chooses the type of {}, and may take", survey.name, shown(name));
+        if first.parse::<i64>().is_ok() {
+            let text = format!("{subject} {} for a sign of long, which would cut off the fractions below it", shown(&first));
+            findings.changed_meanings.push(Question { text, choices: Vec::new() });
+        } else if let Some(seen) = tally.traits.sightings.iter().find(|seen| seen.kind == Trait::BeyondFloat && self.keeps(seen)) {
+            let text = format!("{subject} float, which would round {} in line {}", shown(&seen.written), seen.line);
+            findings.warnings.push(Question::new(text, [("type", format!("{name}=double"))]));
+        }
+        findings
     }
 
     /// Returns a value as the server gets it; `None` if it is refused or left out.

@@ -4,6 +4,7 @@ use super::column::Column;
 use super::converter::Converter;
 use super::dates::{self, Order};
 use super::document::DEPTH_MAX;
+use super::meanings::Findings;
 use super::patterns::Pattern;
 use super::tally::is_missing;
 use super::{Question, shown};
@@ -86,8 +87,8 @@ pub(crate) fn needs_rewriting(column: &Column<'_>, definition: &Value) -> bool {
 }
 
 /// Counts the dates that are indexed as another time than they seem to mean, and those that the format does not take.
-pub(crate) fn warnings(column: &Column<'_>, definition: &Value, converter: Option<&Converter<'_>>) -> Vec<Question> {
-    let (Some(format), Some(format_name)) = (OwnFormat::to_compare(definition), of(definition)) else { return Vec::new() };
+pub(crate) fn findings(column: &Column<'_>, definition: &Value, converter: Option<&Converter<'_>>) -> Findings {
+    let (Some(format), Some(format_name)) = (OwnFormat::to_compare(definition), of(definition)) else { return Findings::default() };
     let (name, tally) = (column.name, column.tally);
     let settled = column.proven_order().or_else(|| column.borrowed_order());
     // Dates with dots may begin with the year if a format says so.
@@ -133,7 +134,8 @@ pub(crate) fn warnings(column: &Column<'_>, definition: &Value, converter: Optio
         );
         Some(Question::new(text, formats.into_iter().map(|format| ("date-format", format!("{name}={format}")))))
     };
-    [misread, untaken].into_iter().filter_map(warning).collect()
+    // The server refuses the rows that do not fit, so only the others can go unnoticed.
+    Findings { changed_meanings: Vec::from_iter(warning(misread)), warnings: Vec::from_iter(warning(untaken)) }
 }
 
 fn moment(millis: i64) -> String {

@@ -27,7 +27,7 @@ use tandem_common::{Error, Result, budget};
 pub struct Destination<'a> {
     /// The mapping that it has, or would get from templates.
     pub mapping: &'a Value,
-    /// Scripts load into an index that exists, so doubts are warnings then, and the likeliest reading is taken.
+    /// Whether the load creates no index.
     pub exists: bool,
 }
 
@@ -94,13 +94,15 @@ impl Plan {
         let (columns, given) = (columns_of(surveys, options)?, by_field(&options.types));
         let exports: Vec<_> = surveys.iter().filter_map(|survey| Some((survey, header_of(survey, options)?))).collect();
         let exported = exports.iter().flat_map(|(survey, _)| survey.fields.keys().map(String::as_str));
-        options.check(&columns.keys().copied().chain(exported).flat_map(prefixes).chain([ID, shared_ids::QUALIFIED_ID]).collect())?;
+        let updated = surveys.iter().flat_map(|survey| survey.updated.keys().map(String::as_str));
+        let names = columns.keys().copied().chain(exported).chain(updated);
+        options.check(&names.flat_map(prefixes).chain([ID, shared_ids::QUALIFIED_ID]).collect())?;
         let parents: IndexSet<&str> = columns.keys().flat_map(|name| prefixes(name).filter(move |parent| parent != name)).collect();
         let mut plan = Plan { mappings: json!({"properties": {}}), ..Plan::default() };
         for survey in surveys {
             let doubts =
                 survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
-            plan.doubts(destination).extend(doubts);
+            plan.questions.extend(doubts);
             plan.warnings.extend(survey.reader.table.warning(&survey.name));
             plan.warnings.extend(survey.reader.table.units_warning(&survey.name));
             plan.warnings.extend(survey.reader.table.row_names_warning(&survey.name));
@@ -145,10 +147,6 @@ impl Plan {
             plan.questions.truncate(layout_questions);
         }
         Ok(plan)
-    }
-
-    fn doubts(&mut self, destination: Destination<'_>) -> &mut Vec<Question> {
-        if destination.exists { &mut self.warnings } else { &mut self.questions }
     }
 }
 
@@ -225,6 +223,27 @@ impl<'a> Planner<'a> {
         self.plan.warnings.push(Question { text, choices: Vec::new() });
     }
 
+    /// Asks about the values of a field.
+    fn ask(&mut self, name: &str, mut question: Question) {
+        // The type that the index has cannot be changed, so that is no answer.
+        if !definition_of(self.destination.mapping, name).is_null() {
+            question.choices.retain(|(option, _)| option != "type");
+        }
+        self.plan.questions.push(question);
+    }
+
+    /// Asks about values that a field's type would give another meaning, unless the user has named that type.
+    fn ask_unless_typed(&mut self, name: &str, field_type: &str, doubts: Vec<Question>) {
+        for mut doubt in doubts {
+            if self.given.get(name) == Some(&field_type) {
+                self.plan.warnings.push(doubt);
+            } else {
+                doubt.choices.push(("type".to_owned(), format!("{name}={field_type}")));
+                self.plan.questions.push(doubt);
+            }
+        }
+    }
+
     /// Says which of the answers to a doubt is taken.
     fn assume(&mut self, doubt: Question, answer: &str) {
         self.plan.warnings.push(Question { text: format!("{}, and is read with {answer}", doubt.text), ..doubt });
@@ -267,6 +286,18 @@ impl<'a> Planner<'a> {
             let (name, rows, all) = (&survey.name, survey.rows, header.documents);
             self.warn(format!("{name}: it has {rows} of the {all} documents that were exported, so it may be cut off"));
         }
+        if header.lacks_mapping && !exists && known["properties"].is_null() && self.given.is_empty() {
+            let text =
+                format!("{}: it was exported without its mapping, so create the index first, or give types with --type", survey.name);
+            self.plan.questions.push(Question { text, choices: Vec::new() });
+        }
+        for (name, types) in &header.conflicts {
+            if is_open(known) && survey.fields.contains_key(name) && self.is_untyped(name) {
+                let text =
+                    format!("{}: {} has the types {} in the indices that were exported", survey.name, shown(name), types.join(" and "));
+                self.plan.questions.push(Question::new(text, types.iter().map(|field_type| ("type", format!("{name}={field_type}")))));
+            }
+        }
         if let Value::Object(mappings) = &mut self.plan.mappings {
             if is_open(known) {
                 export::fill_in(mappings, header.properties(), known);
@@ -292,17 +323,14 @@ impl<'a> Planner<'a> {
         if types::is_serial(name, columns) {
             let choices = [("date-format", format!("{name}={SERIAL}")), ("type", format!("{name}={field_type}"))];
             let doubt = Question::new(format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices);
-            self.plan.doubts(self.destination).push(doubt);
+            self.plan.questions.push(doubt);
         }
         if let Some((format, unit)) = types::epoch_format(name, columns).filter(|_| matches!(field_type, "long" | "double")) {
             let choices = [("date-format", format!("{name}={format}")), ("type", format!("{name}={field_type}"))];
             let text = format!("{} is loaded as {field_type}, but its numbers may be times, in {unit} since 1970", shown(name));
             self.plan.warnings.push(Question::new(text, choices));
         }
-        // Only dates whose day and month may be swapped are worth a question, which an index that exists does not get.
-        let is_unasked = field_type == "date" && self.destination.exists;
-        let doubt =
-            columns.iter().find_map(|column| doubts::find(column, field_type).or_else(|| column.order().err().filter(|_| is_unasked)));
+        let doubt = columns.iter().find_map(|column| doubts::find(column, field_type));
         let Some(mut doubt) = doubt else {
             self.plan.warnings.extend(columns.iter().find_map(doubts::of_last_zero).filter(|_| field_type == "double"));
             return (field_type, note);
@@ -388,21 +416,20 @@ impl<'a> Planner<'a> {
             .unwrap_or_else(|| definition_of(&self.plan.mappings, name))
     }
 
-    /// Adds the warnings about the columns of a file, and returns the notes.
+    /// Adds the questions and warnings about the columns of a file, and returns the notes.
     fn check_meanings(&mut self, survey: &Survey, chosen: &IndexMap<&str, &str>, converter: &Converter<'_>) -> Vec<String> {
-        let (mapping, mut warnings, mut notes) = (self.destination.mapping, Vec::new(), Vec::new());
+        let mapping = self.destination.mapping;
         let is_dynamic = !is_open(mapping) && adds_fields(mapping);
+        let mut notes = Vec::new();
         for (name, field_type) in chosen {
             let Some(column) = self.columns(name).iter().find(|column| std::ptr::eq(column.survey, survey)) else { continue };
             let target = Target { column, field_type, definition: self.definition(name), converter: Some(converter) };
-            if is_dynamic && self.is_untyped(name) {
-                warnings.extend(target.warning_of_dynamic_type());
-            } else {
-                warnings.extend(target.warnings());
-            }
             notes.extend(target.notes());
+
+            let findings = if is_dynamic && self.is_untyped(name) { target.findings_of_dynamic_type() } else { target.findings() };
+            self.plan.warnings.extend(findings.warnings);
+            self.ask_unless_typed(name, field_type, findings.changed_meanings);
         }
-        self.plan.warnings.extend(warnings);
         notes
     }
 
@@ -410,22 +437,26 @@ impl<'a> Planner<'a> {
     fn check_unconverted(&mut self, survey: &Survey) -> Vec<String> {
         let header = header_of(survey, self.options);
         let exported = header.map_or(Value::Null, |header| Value::Object(header.mappings.clone()));
-        let moved = survey.fields.iter().filter(|(name, _)| header.is_some() && definition_of(&exported, name) != self.definition(name));
-        let (mut warnings, mut notes) = (Vec::new(), Vec::new());
-        for (name, tally) in moved.chain(&survey.updated) {
+        let is_moved = |name: &str| header.is_some() && definition_of(&exported, name) != self.definition(name);
+        let moved: Vec<_> = survey.fields.iter().filter(|(name, _)| is_moved(name)).collect();
+        let mut notes = Vec::new();
+        for (name, tally) in moved.into_iter().chain(&survey.updated) {
             let column = Column { survey, name, tally, evidence: Evidence::of(&[]), given_mark: None, given_format: None };
             let definition = self.definition(name);
-            let target =
-                Target { column: &column, field_type: definition["type"].as_str().unwrap_or("double"), definition, converter: None };
+            let field_type = definition["type"].as_str().unwrap_or("double").to_owned();
+            let target = Target { column: &column, field_type: &field_type, definition, converter: None };
             let has_fractions = tally.traits.sightings.iter().any(|seen| matches!(seen.kind, Trait::Decimals(_)));
-            if definition["type"].is_string() {
-                warnings.extend(target.warnings());
+            let findings = if definition["type"].is_string() {
                 notes.extend(target.notes());
+                target.findings()
             } else if definition.is_null() && adds_fields(self.destination.mapping) && has_fractions && tally.numbers[0] == tally.values {
-                warnings.extend(target.warning_of_dynamic_type());
-            }
+                target.findings_of_dynamic_type()
+            } else {
+                continue;
+            };
+            self.plan.warnings.extend(findings.warnings);
+            self.ask_unless_typed(name, &field_type, findings.changed_meanings);
         }
-        self.plan.warnings.extend(warnings);
         notes
     }
 
@@ -454,13 +485,13 @@ impl<'a> Planner<'a> {
             }
             let (mut mark, doubt) = column.mark();
             match doubt {
-                Some(doubt) if self.destination.exists || (is_whole && is_imposed) => {
-                    if is_whole {
-                        mark = column.mark_of_whole_numbers();
-                    }
+                // The type gives the answer: `12.400` is a whole number with only one of the marks. `12.000` is one with both.
+                Some(doubt) if is_whole && is_imposed && column.tally.has_ambiguous_fractions && !column.survey.reader.is_workbook() => {
+                    mark = column.mark_of_whole_numbers();
                     self.assume(doubt, &format!("a decimal {}", mark.word()));
                 }
-                doubt => self.plan.questions.extend(doubt),
+                Some(doubt) => self.ask(name, doubt),
+                None => {}
             }
             return if is_whole { Reading::Whole(mark) } else { Reading::Number(mark) };
         }
@@ -480,12 +511,8 @@ impl<'a> Planner<'a> {
                 }
                 let order = match column.order() {
                     Ok(order) => order,
-                    Err(doubt) if self.destination.exists && column.may_begin_with_year() => {
-                        self.assume(doubt, "the day first");
-                        Order::Day
-                    }
                     Err(question) => {
-                        self.plan.questions.push(question);
+                        self.ask(name, question);
                         Order::Year
                     }
                 };
@@ -493,7 +520,7 @@ impl<'a> Planner<'a> {
                     self.assume(doubt, ["the day first", "the month first", "the year first"][order as usize]);
                 }
                 if let Some(doubt) = column.reversed_dots() {
-                    self.assume(doubt, if order == Order::Month { "the month first" } else { "the day first" });
+                    self.ask(name, doubt);
                 }
                 if let Some(date) = column.doubtful_century(order) {
                     self.assume(column.question::<&str>(&format!("{date}, which names no century"), []), "a year from 1930 to 2029");

@@ -28,8 +28,8 @@ pub(super) fn bound_survey(bytes: u64, file: &str) {
 /// Bounds the memory of the command while it sends rows.
 pub(super) fn bound_load(bytes: u64) {
     let message = format!(
-        "tandem: the load takes more than {} of memory, and may have stored some rows. Run it again with a higher --max-memory, and with \
-         --once to leave those out.",
+        "tandem: the load takes more than {} of memory, and may have stored some rows. Run it again with a higher --max-memory, which \
+         leaves those out.",
         format_bytes(bytes)
     );
     heap::exit_above(bytes, message);
@@ -49,5 +49,5 @@ pub(super) async fn field_limit_advice(api: &Api, index: &str, plan: &Plan) -> S
     let path = if existing.is_some() { format!("/{index}/_settings") } else { format!("/{index}") };
     let body = Value::from_iter([("settings", settings)]).to_string();
     let command = api.command(&format!("req PUT {} --body {}", quoted(&path), quoted(&body)));
-    format!("Store a wide object as one field with --type FIELD=flat_object, or raise the limit and load again with --once: {command}")
+    format!("Store a wide object as one field with --type FIELD=flat_object, or raise the limit and load again: {command}")
 }

@@ -26,7 +26,6 @@ use sender::Sender;
 use serde_json::{Value, json};
 use source::{Chunks, Source};
 use std::cell::Cell;
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tandem_common::env::clock;
@@ -50,7 +49,7 @@ pub struct Arguments {
     /// An ingest pipeline for the documents
     #[arg(long, value_name = "ID")]
     pipeline: Option<String>,
-    /// Leave out the rows that an earlier load of the same content has stored; default at a terminal
+    /// Leave out the rows that an earlier load of the same content has stored, which is the default
     #[arg(long, conflicts_with = "again")]
     once: bool,
     /// Delete what a load has added before it ended early; it has left the journal in its working directory
@@ -110,8 +109,6 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     limits::bound_load(arguments.max_memory);
     let is_stopped = Cell::new(false);
     let mut sender = Box::pin(prepare(&api, &index, arguments, &plan, destination, &is_stopped)).await?;
-    // A script may load the same content on purpose, and nobody would read that its rows were left out.
-    sender.is_once = arguments.once || std::io::stdin().is_terminal();
     let conversions = std::mem::take(&mut plan.conversions);
     let mut malformed = None;
     let loading = Box::pin(async {
@@ -151,7 +148,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     }
     count_warnings(&plan, &mut page);
     (result["loaded"], result["refused"]) = (json!(sender.loaded()), json!(sender.refused.count));
-    (result["already_loaded"], result["loaded_again"]) = (sender.present.into(), sender.repeated.into());
+    result["already_loaded"] = sender.present.into();
     (result["replaced"], result["overwritten"]) = (sender.replacements.rows.into(), sender.replacements.documents.into());
     result["skipped"] = plan.files.iter().flat_map(|file| &file.skipped).map(|skipped| skipped.count).sum::<u64>().into();
     (result["dropped"], result["unchanged"]) = (sender.dropped.into(), sender.unchanged.into());
@@ -253,9 +250,9 @@ async fn until_interrupted(work: impl Future<Output = Result<()>>, interruption:
 fn ended_early(error: &Error, api: &Api, arguments: &Arguments, sender: &mut Sender<'_>) -> Error {
     let mut lines = vec![error.to_string(), sender.describe_end()];
     if sender.journal.has_changes() {
-        let going_on = match arguments.options.again || sender.repeated > 0 {
+        let going_on = match arguments.options.again {
             true => "It cannot go on: the same command would add these rows once more.",
-            false => "To go on, run the same command with --once. No row is stored twice.",
+            false => "To go on, run the same command again. No row is stored twice.",
         };
         lines.push(going_on.to_owned());
         let mut obstacle = "the working directory did not take its journal";

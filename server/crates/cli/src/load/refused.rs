@@ -76,7 +76,7 @@ impl RefusedRows {
             page.line(if options.again {
                 "--ignore-malformed FIELD stores such values without indexing them, but --again would add the other rows once more."
             } else {
-                "To store such values without indexing them, run the same command with --once --ignore-malformed FIELD."
+                "To store such values without indexing them, run the same command with --ignore-malformed FIELD."
             });
             page.line("That works for numbers, dates, IP addresses and places. Otherwise correct the values, or load into a new index.");
         }

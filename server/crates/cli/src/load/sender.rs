@@ -65,12 +65,8 @@ pub(super) struct Sender<'a> {
     is_stopped: &'a Cell<bool>,
     /// The rows that the server has taken.
     taken: u64,
-    /// Whether the rows that an earlier load has stored are left out, or added again.
-    pub(super) is_once: bool,
-    /// The rows that were left out for that reason.
+    /// The rows that were left out, because an earlier load has stored them.
     pub(super) present: u64,
-    /// The rows that were added again.
-    pub(super) repeated: u64,
     /// The rows that a pipeline has dropped, and where the first is.
     pub(super) dropped: u64,
     first_dropped: Option<String>,
@@ -101,9 +97,7 @@ impl<'a> Sender<'a> {
             path,
             is_stopped,
             taken: 0,
-            is_once: false,
             present: 0,
-            repeated: 0,
             dropped: 0,
             first_dropped: None,
             unchanged: 0,
@@ -128,10 +122,6 @@ impl<'a> Sender<'a> {
         if self.present > 0 {
             let rows = counted(self.present, "row");
             page.toned(Tone::Warning, &format!("{rows} already there from a load of the same content, and not added again; see --again"));
-        }
-        if self.repeated > 0 {
-            let rows = counted(self.repeated, "row");
-            page.toned(Tone::Warning, &format!("{rows} already there from a load of the same content, and added again; see --once"));
         }
         if let Some(first) = &self.first_dropped {
             page.toned(Tone::Warning, &format!("{} dropped by an ingest pipeline, the first in {first}", counted(self.dropped, "row")));
@@ -217,18 +207,9 @@ impl<'a> Sender<'a> {
                 }
             }
         }
-        items.retain_mut(|item| item.row_id.as_ref().is_none_or(|id| !present.contains(id)) || self.count_present(item));
-    }
-
-    /// Counts a row that an earlier load has stored, and returns whether it is to be added again.
-    fn count_present(&mut self, item: &mut Item) -> bool {
-        if self.is_once {
-            self.present += 1;
-        } else {
-            self.repeated += 1;
-            item.remove_row_id();
-        }
-        !self.is_once
+        let count = items.len();
+        items.retain(|item| item.row_id.as_ref().is_none_or(|id| !present.contains(id)));
+        self.present += (count - items.len()) as u64;
     }
 
     /// Counts the outcomes of a request, and returns the items that the server was too busy for. Those to be added again join `parts`.
@@ -245,7 +226,7 @@ impl<'a> Sender<'a> {
         for (mut item, outcome) in items.into_iter().zip(outcomes) {
             // A pipeline may have given the row another id.
             if item.row_id.is_some() && item.row_id == outcome.id && outcome.status == 409 {
-                again.extend(self.count_present(&mut item).then_some(item));
+                self.present += 1;
                 continue;
             }
             if outcome.status == 409 && item.restore_index_action() {

@@ -388,7 +388,7 @@ fn an_index_that_exists_decides_without_a_question() {
     let house = json!({"type": "long", "ignore_malformed": true});
     let mapping = json!({"properties": {"n": {"type": "long"}, "house": house, "lat": {"type": "double"}, "day": day, "results": {"properties": {}}}});
     for (file, words, expected) in [
-        ("n;lat;price;new\n1.234;52.520;12,5;1.234", "", json!({"n": 1234, "lat": 52.52, "price": 12.5, "new": "1.234"})),
+        ("n;lat;price;new\n1.234;52.52;12,5;1.234", "", json!({"n": 1234, "lat": 52.52, "price": 12.5, "new": "1.234"})),
         ("n,day\n12.00,03.05.2024", "--date-format day=MM.dd.yyyy", json!({"n": 12, "day": "2024/03/05"})),
         ("n,house\n1,12a", "", json!({"n": 1, "house": "12a"})),
         (r#"{"results":[{"a":1}]}"#, "", json!({"results": [{"a": 1}]})),

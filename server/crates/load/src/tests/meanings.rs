@@ -2,14 +2,25 @@
 
 use super::*;
 
-fn warnings_for(definition: &Value, file: &str, words: &str) -> String {
-    let plan = plan_for(&json!({"a": {"type": "text"}, "v": definition, "lonlat": definition}), file, words);
-    assert!(plan.questions.is_empty(), "{file}");
+/// What the type of a field is known for. The load does not stop for it.
+const ONLY_WARNED_OF: [&str; 5] = ["fewer digits", "scaling factor", "only its subfield", "enabled to false", "above 3 characters"];
+
+/// Returns the warnings about a file, once its questions are answered by confirming the type.
+fn warnings_for(definition: &Value, file: &str, is_asked: bool) -> String {
+    let properties = json!({"a": {"type": "text"}, "v": definition, "lonlat": definition});
+    let mut plan = plan_for(&properties, file, "");
+    assert_eq!(plan.questions.len(), usize::from(is_asked), "{definition} {file}");
+
+    if let Some(question) = plan.questions.first() {
+        let (option, value) = question.choices.last().unwrap();
+        plan = plan_for(&properties, file, &format!("--{option} {value}"));
+        assert!(plan.questions.is_empty(), "{definition} {file}");
+    }
     plan.warnings.iter().map(with_answers).collect()
 }
 
 #[test]
-fn a_value_that_its_type_indexes_with_another_meaning_gets_a_warning() {
+fn a_value_that_its_type_indexes_with_another_meaning_gets_a_question_or_a_warning() {
     let of = |field_type: &str| json!({"type": field_type});
     let scaled = json!({"type": "scaled_float", "scaling_factor": 100.0});
     for (definition, file, expected) in [
@@ -31,7 +42,7 @@ fn a_value_that_its_type_indexes_with_another_meaning_gets_a_warning() {
         (json!({"type": "scaled_float", "scaling_factor": 0.01}), "a,v\nx,5\n", "scaling factor 0.01"),
         (of("long"), "a,v\nx,100%\ny,200%\n", "[100%] in line 2 are divided by 100, 2 in all"),
         (of("double"), r#"{"v":18446744073709551615}"#, "with fewer digits"),
-        (of("double"), r#"{"v":12345678901234567890123}"#, "[12345678901234567890123] in line 1"),
+        (of("double"), r#"{"v":12345678901234567890123}"#, "[12345678901234567890123] in line 1 are indexed with fewer digits"),
         (json!({"type": "double", "fields": {"n": of("long")}}), r#"{"v":0.5}"#, "only its subfield [n]"),
         (of("long"), "{\"update\":{\"_id\":\"1\"}}\n{\"doc\":{\"v\":0.5}}\n", "without their fractions"),
         (of("long"), "{\"tandem_export\":{}}\n{\"_source\":{\"v\":0.5}}\n", "without their fractions"),
@@ -46,7 +57,8 @@ fn a_value_that_its_type_indexes_with_another_meaning_gets_a_warning() {
         (of("geo_point"), r#"{"v":"52.5,13.4"}"#, ""),
         (json!({"type": "keyword", "ignore_above": 3}), r#"{"v":"four"}"#, "above 3 characters"),
     ] {
-        let warnings = warnings_for(&definition, file, "");
+        let is_asked = !expected.is_empty() && !ONLY_WARNED_OF.iter().any(|known| expected.contains(known));
+        let warnings = warnings_for(&definition, file, is_asked);
         assert!(warnings.contains(expected) && warnings.is_empty() == expected.is_empty(), "{definition} {file}: {warnings}");
     }
 }
@@ -55,8 +67,8 @@ fn a_value_that_its_type_indexes_with_another_meaning_gets_a_warning() {
 fn a_type_that_is_given_or_left_to_dynamic_templates_is_checked_too() {
     assert!(load_with(r#"{"v":12.75}"#, "--type v=long").unwrap()["warnings"].to_string().contains("without their fractions"));
     let mapping = json!({"dynamic_templates": [{"words": {"match_mapping_type": "string", "mapping": {"type": "keyword"}}}]});
-    let found = loaded_into(&mapping, b"name,price\nx,12.00\ny,0.99\n", 100, &options("")).unwrap();
-    assert!(found["warnings"].to_string().contains("--type price=double"), "{found}");
+    let question = loaded_into(&mapping, b"name,price\nx,12.00\ny,0.99\n", 100, &options("")).unwrap_err();
+    assert!(question.contains("--type price=double"), "{question}");
 }
 
 #[test]

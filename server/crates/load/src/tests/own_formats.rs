@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_date_is_indexed_as_it_is_meant_or_gets_a_warning() {
+fn a_date_is_indexed_as_it_is_meant_or_gets_a_question() {
     for (format, rows, stored, expected) in [
         ("MM/dd/yyyy", "a,01/02/2024,25/02/2024", "01/02/2024", "1 in all --date-format d=dd/MM/yyyy"),
         ("MM/dd/yyyy", "a,01/02/2024,x", "01/02/2024", ""),
@@ -15,7 +15,11 @@ fn a_date_is_indexed_as_it_is_meant_or_gets_a_warning() {
         ("epoch_second", "a,2024-03-05,x", "1709596800", ""),
     ] {
         let mapping = json!({"properties": {"d": {"type": "date", "format": format}}});
-        let found = loaded_into(&mapping, format!("n,d,e\n{rows}\n").as_bytes(), 1 << 20, &options("--header-line 1")).unwrap();
+        let load = |words: &str| loaded_into(&mapping, format!("n,d,e\n{rows}\n").as_bytes(), 1 << 20, &options(words));
+        let question = load("--header-line 1").err().unwrap_or_default();
+        assert!(question.contains(expected) && question.is_empty() == expected.is_empty(), "{format}: {question}");
+
+        let found = load("--header-line 1 --type d=date").unwrap();
         assert_eq!(found["documents"][0]["d"], stored, "{format}: {found}");
         let warnings = found["warnings"].to_string();
         assert!(warnings.contains(expected) && (warnings == "[]") == expected.is_empty(), "{format}: {warnings}");

@@ -139,24 +139,22 @@ fn a_number_that_loses_its_last_zero_gets_a_warning_unless_something_shows_an_am
 }
 
 #[test]
-fn an_index_that_exists_gets_the_likeliest_reading_with_a_warning() {
-    for (field_type, cell, expected, warning) in [
-        ("long", "1.234", json!(1234), "a decimal comma"),
-        ("long", "12.000", json!(12), "a decimal point"),
-        ("long", "\"12,000\"", json!(12000), "a decimal point"),
-        ("double", "1.234", json!(1.234), "a decimal point"),
-        ("date", "24/03/05", json!("2005-03-24"), "the day first"),
-    ] {
-        let (values, warnings) = second_column(&json!({"properties": {"n": {"type": field_type}}}), &format!("a,n\nx,{cell}"), "");
-        assert!(values[0] == expected && warnings.contains(warning), "{cell}: {values} {warnings}");
-    }
-}
+fn an_index_that_exists_gets_a_question_unless_its_mapping_has_the_answer() {
+    let mapping = |field_type: &str| json!({"properties": {"n": {"type": field_type}}});
+    let (values, warnings) = second_column(&mapping("long"), "a,n\nx,1.234", "");
+    assert!(values[0] == 1234 && warnings.contains("a decimal comma"), "{values} {warnings}");
 
-#[test]
-fn a_coordinate_of_an_index_that_exists_is_likely_to_have_a_fraction() {
-    for (name, expected, warning) in [("lat", json!(52.52), "a decimal comma"), ("temp", json!(52520), "a decimal point")] {
-        let (values, warnings) = second_column(&json!({"properties": {name: {"type": "double"}}}), &format!("a,{name}\nx,\"52,520\""), "");
-        assert!(values[0] == expected && warnings.contains(warning), "{name}: {values} {warnings}");
+    for (field_type, cell, answer, expected) in [
+        ("long", "12.000", "--decimal comma", json!(12000)),
+        ("long", "\"12,000\"", "--decimal point", json!(12000)),
+        ("double", "1.234", "--decimal point", json!(1.234)),
+        ("double", "\"52,520\"", "--decimal comma", json!(52.52)),
+        ("date", "24/03/05", "--date-format dd/MM/yyyy", json!("2005-03-24")),
+    ] {
+        let file = format!("a,n\nx,{cell}");
+        let question = loaded_into(&mapping(field_type), file.as_bytes(), 1 << 20, &options("")).unwrap_err();
+        assert!(question.contains(answer) && !question.contains("--type"), "{cell}: {question}");
+        assert_eq!(second_column(&mapping(field_type), &file, answer).0[0], expected, "{cell}");
     }
 }
 
