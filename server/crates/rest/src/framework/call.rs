@@ -133,6 +133,7 @@ impl Call {
             Read::Refused(refusal) => return Ok(Err(Outcome(Ok(refusal)))),
         };
         let body = body::uncommented(body, at.action)?;
+        super::unread_body::check(&head.method, at.path, uri.path(), &body)?;
         // The time that the body took to arrive does not count.
         context.deadline =
             clock::now() + if at.action.0.starts_with("indices:data/write/") { timeout.max(WRITE_TIME_MIN) } else { timeout };

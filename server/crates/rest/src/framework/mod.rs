@@ -20,4 +20,5 @@ pub(crate) mod respond;
 pub(crate) mod routes;
 mod self_wakes;
 pub(crate) mod typed;
+mod unread_body;
 pub(crate) mod unsent;
