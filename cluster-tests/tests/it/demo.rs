@@ -117,8 +117,24 @@ fn req_reads_a_piped_body_and_leaves_other_input_alone() {
         tandem req GET '/a/_count?q=t:"from a"&filter_path=count'
         mkfifo silent
         tandem req HEAD /a <> silent
+        tandem req GET '/a/_count?filter_path=count' <> silent
+        printf '\xef\xbb\xbf{"query": {"match_none": {}}}' | tandem req GET '/a/_count?filter_path=count'
+        { sleep 1.5; echo '/* none */ {"query": {"match_none": {}}}'; } | "$NODE" req GET '/a/_count?filter_path=count'
     "#;
     let (printed, errors) = run(shell(commands).env("TANDEM_URL", node.url()).current_dir(folder.path()), 0);
-    assert_eq!(printed, "a\nb\nc\n{\"count\":2}\n");
+    assert_eq!(printed, "a\nb\nc\n{\"count\":2}\n{\"count\":2}\n{\"count\":0}\n{\"count\":0}\n");
     assert!(errors.contains("standard input was silent"), "{errors}");
+}
+
+#[test]
+#[ignore = "ci"]
+fn req_sends_nothing_that_a_missing_body_would_widen_to_everything() {
+    let (node, folder) = (TestNode::start(NODE, "silent"), tempfile::tempdir().unwrap());
+    node.must(201, "PUT", "/a/_doc/1?refresh", Some(&serde_json::json!({})));
+
+    let commands = "mkfifo silent; tandem req POST /a/_update_by_query <> silent";
+    let (_, errors) = run(shell(commands).env("TANDEM_URL", node.url()).current_dir(folder.path()), 1);
+
+    assert!(errors.contains("so it is not sent"), "{errors}");
+    assert_eq!(node.must(200, "GET", "/a/_doc/1", None)["_version"], 1);
 }

@@ -1,25 +1,23 @@
 //! `tandem req`: sends one request, and prints the response on standard output.
 
+mod piped_body;
+
 use super::client::{Request, Response};
 use super::leader::{self, RunsAt};
 use super::output::Output;
 use super::plan::{Consent, Plan};
 use super::target::Target;
-use super::{complain, say, stdin};
+use super::{complain, say};
 use flate2::read::MultiGzDecoder;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_common::env::{clock, fs};
+use tandem_common::env::fs;
 use tandem_common::{Error, Result, blocking};
 
 /// The response timeout.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(600);
-/// How long a PUT or POST waits for data on a pipe. After that the pipe counts as merely inherited, as under `ssh`, and not as a body.
-const PIPE_WAIT_WRITE: Duration = Duration::from_secs(5);
-/// The same wait for other methods.
-const PIPE_WAIT_READ: Duration = Duration::from_secs(1);
 /// What a standby copies from its leader, below `/_plugins/_security/api`.
 const SECURITY_METADATA: [&str; 9] =
     ["internalusers", "user", "roles", "rolesmapping", "actiongroup", "actiongroups", "tenants", "apitokens", "securityconfig"];
@@ -159,28 +157,13 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Returns whether the body is piped to standard input without an explicit argument.
-async fn is_piped(arguments: &Arguments) -> Result<bool> {
-    if arguments.body_file.is_some() || arguments.gzip_file.is_some() {
-        return Ok(false);
-    }
-    let wait = match arguments.method.to_ascii_uppercase().as_str() {
-        _ if arguments.takes_lines() => ANSWER_WAIT_MAX,
-        "PUT" | "POST" => PIPE_WAIT_WRITE,
-        _ => PIPE_WAIT_READ,
-    };
-    let Some(first) = clock::timeout(wait, blocking::run(|| Ok(stdin::peek()?))).await.transpose()? else {
-        complain(&format!("standard input was silent for {wait:?}, so no body is sent; `-` waits for one, `</dev/null` for none"));
-        return Ok(false);
-    };
-    Ok(first.trim_ascii_start().starts_with(b"{") || (arguments.content_type.is_some() && !first.is_empty()))
-}
-
 async fn body(arguments: &Arguments) -> Result<Vec<u8>> {
     if let Some(text) = &arguments.body {
         return Ok(text.clone().into_bytes());
     }
-    let from_stdin = arguments.stdin.is_some() || arguments.body_file.as_deref() == Some(Path::new("-")) || is_piped(arguments).await?;
+    let names_stdin = arguments.stdin.is_some() || arguments.body_file.as_deref() == Some(Path::new("-"));
+    let names_file = arguments.body_file.is_some() || arguments.gzip_file.is_some();
+    let from_stdin = names_stdin || (!names_file && piped_body::is_piped(arguments).await?);
     let (plain, gzipped) = (arguments.body_file.clone(), arguments.gzip_file.clone());
     blocking::run(move || {
         if from_stdin {
