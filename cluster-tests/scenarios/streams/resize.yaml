@@ -1,6 +1,8 @@
 about: Shrinking, splitting and cloning.
 
 indices: [streams-size-*]
+differences:
+  - {name: source-stays-blocked, why: 'Only some shards of the target would get the writes to a source that is opened early.'}
 
 before:
   - do: PUT /streams-size-a
@@ -54,3 +56,15 @@ scenarios:
       - {do: POST /streams-size-a/_clone/streams-size-b, send_text: '{"mappings":{}}', status: 400, match: {error.reason: '[1:2] [resize_request] unknown field [mappings]'}}
       - {do: POST /streams-size-a/_clone/streams-size-b?copy_settings=false, status: 400, match: {error.reason: 'parameter [copy_settings] can not be explicitly set to [false]'}}
       - {do: GET /streams-size-b, status: 404}
+
+  - name: the source stays blocked until the target has started
+    steps:
+      - {do: PUT /streams-size-a/_block/write, status: 200}
+      - do: 'POST /streams-size-a/_split/streams-size-b?wait_for_active_shards=0'
+        body: {settings: {index.number_of_shards: 4, index.number_of_replicas: 0, index.routing.allocation.enable: none}}
+        status: 200
+      - do: PUT /streams-size-a/_settings
+        body: {index.blocks.write: null}
+        differs: {name: source-stays-blocked, tandem: {status: 400}, opensearch: {status: 200}}
+      - {do: PUT /streams-size-b/_settings, body: {index.routing.allocation.enable: null}, status: 200}
+      - {do: PUT /streams-size-a/_settings, body: {index.blocks.write: false}, within_seconds: 20, status: 200}

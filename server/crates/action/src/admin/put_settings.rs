@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::catalogue::{
-    AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
+    AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, INDEX_ANALYSIS, INDEX_SIMILARITY,
     NUMBER_OF_REPLICAS, READ_CONSISTENCY, RULES_OF, SYNCHRONOUS_FOLLOWERS, scope_of, warnings,
 };
 use tandem_common::settings::{SettingScope, SettingValue};
@@ -17,7 +17,7 @@ use tandem_mapping::{Mapping, MappingRules};
 use tandem_security::access;
 use tandem_state::command::{Command, UpdateIndexSettings};
 use tandem_state::resolve::{self, IndexNames, Purpose};
-use tandem_state::{IndexMetadata, IndexState, settings};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, settings};
 
 /// Updates the settings of every matching index. For callers that do not change the synchronous followers.
 #[tandem_common::boxed]
@@ -85,6 +85,11 @@ pub fn check(
             check_analysis(index, &changes, preserve_existing)?;
         }
     }
+    if !preserve_existing && changes.iter().any(|(key, _)| [BLOCKS_WRITE.key, BLOCKS_READ_ONLY.key].contains(&key)) {
+        for index in &found {
+            check_source_stays_blocked(&state, index, &changes)?;
+        }
+    }
     context.warnings.extend(warnings(&changes));
     Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing, release: None })
 }
@@ -94,6 +99,20 @@ fn changes_inherited_rules(changes: &Settings, indices: &[Arc<IndexMetadata>]) -
     // `get` would pass over a `null`.
     let Some((_, value)) = changes.iter().find(|(key, _)| *key == RULES_OF.key) else { return false };
     indices.iter().any(|index| index.settings.get(RULES_OF.key).unwrap_or(&SettingValue::Null) != value)
+}
+
+/// Refuses to open the source of an unfinished resize for writes, since only some shards of the target would get them.
+fn check_source_stays_blocked(state: &ClusterState, index: &IndexMetadata, changes: &Settings) -> Result<()> {
+    let Some(target) = state.unfinished_resize_of(&index.uuid) else { return Ok(()) };
+    let mut settings = Settings::clone(&index.settings);
+    settings.apply(changes);
+    if BLOCKS_WRITE.get(&settings) || BLOCKS_READ_ONLY.get(&settings) {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!(
+        "index [{}] cannot take writes while it is being resized to [{}]; wait until that has started, or delete it",
+        index.name, target.name
+    )))
 }
 
 /// Replaces each pattern that is set to `null` with the dynamic settings that it matches, and drops the removals of archived settings.

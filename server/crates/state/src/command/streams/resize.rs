@@ -73,6 +73,16 @@ fn group_name<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Option<&'a 
     state.group_of_leader(index).map(|group| &group.name)
 }
 
+impl ClusterState {
+    /// Returns the target of a resize that still reads the files of `source`.
+    pub fn unfinished_resize_of(&self, source: &IndexUuid) -> Option<&IndexMetadata> {
+        let reads_source = |target: &&IndexMetadata| {
+            matches!(&target.origin, IndexOrigin::Resize { uuid, .. } if uuid == source) && !target.all_shards_have_started()
+        };
+        self.indices.values().map(|index| &**index).find(reads_source)
+    }
+}
+
 /// Refuses to delete or close the source of an unfinished resize, unless the request includes the target.
 pub(in crate::command) fn refuse_sources_in_use(state: &ClusterState, uuids: &[IndexUuid], verb: &str) -> Result<()> {
     for target in state.indices.values().filter(|index| !index.all_shards_have_started()) {
