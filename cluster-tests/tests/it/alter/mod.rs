@@ -336,7 +336,7 @@ fn a_missing_pipeline_is_awaited_and_one_that_would_run_twice_fails_the_run() {
     send(&node, 200, "PUT", "/_ingest/pipeline/p", pipeline);
     unthrottle(&node);
     ends_as(&node, "done");
-    start_slowly(&node, json!({"pipeline": "p"}));
+    start_slowly(&node, json!({"pipeline": "p", "again": true}));
     send(&node, 200, "PUT", "/shop/_settings", json!({"default_pipeline": "p"}));
     ends_as(&node, "failed");
     node.must(200, "DELETE", "/shop", None);
@@ -355,4 +355,16 @@ fn the_refused_documents_of_a_deleted_index_are_not_shown() {
     status_when(&node, |status| status["refused"][0]["id"] == "secret");
     node.must(200, "DELETE", "/shop", None);
     assert!(!ends_as(&node, "failed").to_string().contains("secret"));
+}
+
+#[test]
+fn a_removed_field_that_few_documents_have_blocks_the_plan() {
+    let node = TestNode::start(NODE, "alter-rare");
+    fill(&node, 400);
+    send(&node, 201, "PUT", "/shop/_doc/rare", json!({"note": 1}));
+    node.bulk("shop", &"{\"index\":{}}\n{}\n".repeat(1_600)).unwrap();
+    node.must(200, "POST", "/shop/_refresh", None);
+
+    let plan = send(&node, 200, "POST", "/shop/_alter?dry_run=true", json!({"mappings": {"properties": {"note": null}}}));
+    assert!(plan["blockers"].to_string().contains("field [note] is still in the documents"), "{plan}");
 }

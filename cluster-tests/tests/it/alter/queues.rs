@@ -112,5 +112,33 @@ fn a_request_that_is_repeated_after_a_cancellation_runs_its_pipeline_once() {
     assert_eq!(get(&node, "/logs-*/_count?q=status:201")["count"], 21);
 
     let plan = send(&node, 200, "POST", "/logs-*/_alter?dry_run=true", json!({"pipeline": "next"}));
-    assert!(plan["warnings"].to_string().contains("[logs-2] and 1 more have been through this pipeline"), "{plan}");
+    assert_eq!(plan["indices"], json!([]), "{plan}");
+}
+
+#[test]
+fn a_pipeline_runs_once_on_every_index_whatever_its_definitions() {
+    let node = TestNode::start(NODE, "alter-once");
+    send(&node, 200, "PUT", "/_ingest/pipeline/next", json!({"processors": [{"script": {"source": "ctx.status += 1"}}]}));
+    add_index(&node, "logs-1", "long", json!({}));
+    let request = json!({"pipeline": "next", "mappings": typed("long")});
+    let count = |status: u32| {
+        node.must(200, "POST", "/logs-1/_refresh", None);
+        get(&node, &format!("/logs-1/_count?q=status:{status}"))["count"].clone()
+    };
+
+    node.must(200, "PUT", "/logs-0", None);
+    node.must(200, "POST", "/logs-0/_close", None);
+    assert!(send(&node, 400, "POST", "/logs-*/_alter", request.clone()).to_string().contains("[logs-0]: the index is closed"));
+    node.must(200, "DELETE", "/logs-0", None);
+
+    for _ in 0..2 {
+        send(&node, 200, "POST", "/logs-*/_alter", request.clone());
+        finish(&node, "logs-*");
+        assert_eq!(count(201), 20);
+    }
+    assert!(send(&node, 400, "POST", "/logs-1/_alter", json!({"pipeline": "next"})).to_string().contains("[again]"));
+
+    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next", "again": true}));
+    finish(&node, "logs-*");
+    assert_eq!(count(202), 20);
 }

@@ -2,7 +2,7 @@
 
 use crate::plan::{self, SAMPLE_DOCUMENTS};
 use crate::queue::{self, is_expression};
-use crate::submit;
+use crate::{repeats, submit};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_api::alter::{AlterList, AlterPlan, AlterRequest, AlterStatus, RefusedDocument, ThrottleRequest};
@@ -12,7 +12,7 @@ use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_security::access::{self, Caller};
 use tandem_state::alter::{Alter, AlterStep, Refusal};
-use tandem_state::command::alter::{AlterChange, AlterCommand, QueueCommand};
+use tandem_state::command::alter::{AlterChange, AlterCommand, QueueCommand, StartAlter};
 
 /// The permission to plan, start, throttle and cancel.
 pub const ALTER: &str = "indices:admin/alter";
@@ -31,7 +31,14 @@ pub async fn dry_run(services: &CcrServices, context: &Context, index: &str, req
     if is_expression(&services.cluster.state(), index) {
         return queue::control::dry_run(services, context, index, request).await;
     }
-    Ok(plan::make(services, context, index, request, SAMPLE_DOCUMENTS).await?.0)
+    Ok(plan_one(services, context, index, request).await?.0)
+}
+
+async fn plan_one(services: &CcrServices, context: &Context, index: &str, request: &AlterRequest) -> Result<(AlterPlan, Box<StartAlter>)> {
+    let (mut plan, start) = plan::make(services, context, index, request, SAMPLE_DOCUMENTS).await?;
+    let state = services.cluster.state();
+    plan.blockers.extend(repeats::blocker(&state, state.index(index)?, request));
+    Ok((plan, start))
 }
 
 /// Starts an online reindex.
@@ -43,7 +50,7 @@ pub async fn start(services: &CcrServices, context: &Context, index: &str, reque
     if is_expression(&services.cluster.state(), index) {
         return queue::control::start(services, context, index, request).await;
     }
-    let (plan, start) = plan::make(services, context, index, request, SAMPLE_DOCUMENTS).await?;
+    let (plan, start) = plan_one(services, context, index, request).await?;
     refuse_blocked(&plan)?;
     submit(services, context, AlterCommand::Start(start)).await?;
     context.warnings.extend(plan.warnings);

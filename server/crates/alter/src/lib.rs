@@ -15,6 +15,7 @@ mod copier;
 mod plan;
 mod primaries;
 mod queue;
+mod repeats;
 mod shape;
 mod sink;
 mod steps;

@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::admin::{dictionaries, vector_format};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
+use tandem_action::read::probes;
 use tandem_action::security::caller::require_full_admin;
-use tandem_action::write::staged;
+use tandem_action::write::staged::{self, CopiedDocument};
 use tandem_api::alter::{AlterPlan, AlterRequest};
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, DISK_THRESHOLD, FINAL_PIPELINE, NUMBER_OF_REPLICAS};
 use tandem_common::units::format_bytes;
-use tandem_common::{Context, Error, Result, blocking, feature_level};
+use tandem_common::{Context, Error, ErrorClass, Result, blocking, feature_level};
 use tandem_following::CcrServices;
 use tandem_following::changes::ask_primaries;
 use tandem_mapping::{DocumentLimits, Mapping, ParseMode};
@@ -26,6 +27,8 @@ use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexState, resolve};
 
 const DEFAULT_MAX_HOLD: Duration = Duration::from_millis(300);
 pub(crate) const SAMPLE_DOCUMENTS: usize = 1_000;
+/// A plan searches for at most this many of the fields that it removes.
+const REMOVED_FIELDS_MAX: usize = 100;
 pub(crate) const WEAKENS_RULES: &str = "a role or token has a document rule, a field rule or a mask on the index, which the new mapping, analysis or \
     pipeline could weaken. An administrator can check them, and start with [accept_access_changes]";
 
@@ -225,6 +228,28 @@ async fn check_disks(
     Ok(())
 }
 
+/// Returns a document for each field that the new mapping lacks. A rare field would slip through the sample, and be mapped again.
+#[tandem_common::boxed]
+async fn documents_with_removed_fields(services: &CcrServices, old: &IndexMetadata, new: &CreateIndex) -> Result<Vec<CopiedDocument>> {
+    let kept = shape::parts(new.mapping.to_json());
+    let parts = shape::parts(old.mapping.to_json());
+    let removed = parts.keys().filter(|part| !kept.contains_key(*part)).filter_map(|part| shape::field_of(part));
+
+    let mut documents = Vec::new();
+    for field in removed.take(REMOVED_FIELDS_MAX) {
+        let hit = match probes::document_with_field(services, &old.name, field).await {
+            Ok(Some(hit)) => hit,
+            Ok(None) => continue,
+            // Only the sample can show a field that cannot be searched.
+            Err(error) if error.class() == ErrorClass::Invalid => continue,
+            Err(error) => return Err(error),
+        };
+        let source = hit.source.map(|source| source.get().to_owned());
+        documents.push(CopiedDocument { shard: 0, id: hit.id, routing: hit.routing, version: 1, source });
+    }
+    Ok(documents)
+}
+
 #[tandem_common::boxed]
 async fn try_sample(
     services: &CcrServices,
@@ -236,7 +261,12 @@ async fn try_sample(
 ) -> Result<()> {
     audit::index_read(&services.cluster.state(), context, context.action.0, &old.name);
     let count = documents.div_ceil(old.shards.len());
-    let sample = ask_primaries(services, context, old, |uuid, shard| GetSample(uuid, shard, count)).await?.concat();
+    let mut sample = ask_primaries(services, context, old, |uuid, shard| GetSample(uuid, shard, count)).await?.concat();
+    for document in documents_with_removed_fields(services, old, new).await? {
+        if !sample.iter().any(|sampled| sampled.id == document.id) {
+            sample.push(document);
+        }
+    }
     plan.sampled = sample.len() as u64;
     if plan.shards_before > 1 && plan.shards_after != plan.shards_before && sample.iter().any(|document| document.routing.is_some()) {
         plan.warnings.push(

@@ -121,6 +121,11 @@ pub(crate) fn parts(mapping: Value) -> BTreeMap<String, Value> {
     parts
 }
 
+/// Returns the path in a label of [`parts`], if that is the label of a field.
+pub(crate) fn field_of(label: &str) -> Option<&str> {
+    label.strip_prefix("field [")?.strip_suffix(']')
+}
+
 /// Returns a sentence for each difference.
 pub(crate) fn changes(old: &IndexMetadata, new: &CreateIndex) -> Vec<String> {
     let mut changes = changed_definitions(old, new);

@@ -15,7 +15,7 @@ export function alterBody(values) {
 function asJson(name, text) {
   if (name === "pipeline") return JSON.stringify(text);
   if (name === "shards" || name === "documents_per_second") return String(Number(text));
-  if (name === "leave_followers" || name === "accept_access_changes") return "true";
+  if (["again", "leave_followers", "accept_access_changes"].includes(name)) return "true";
   try {
     JSON.parse(text);
   } catch (error) {

@@ -153,6 +153,9 @@ function AlterDialog({ cluster, row, route, onClose }) {
           </Field>
         </div>
         <label class="check">
+          <input type="checkbox" name="again" /> Again: run the pipeline also where an earlier alter has run it
+        </label>
+        <label class="check">
           <input type="checkbox" name="leave_followers" /> Leave followers: do not wait for those outside a group
         </label>
         <label class="check">

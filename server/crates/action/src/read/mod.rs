@@ -19,6 +19,7 @@ mod partly_mapped;
 mod permission;
 pub mod phases;
 pub mod point_in_time;
+pub mod probes;
 pub mod rank_eval;
 pub mod replica_selection;
 pub(crate) mod replicated;

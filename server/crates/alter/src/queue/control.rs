@@ -24,9 +24,10 @@ pub(crate) async fn dry_run(services: &CcrServices, context: &Context, name: &st
 pub(crate) async fn start(services: &CcrServices, context: &Context, name: &str, request: &AlterRequest) -> Result<AlterStatus> {
     let (plan, queued) = plan::make(services, context, name, request).await?;
     control::refuse_blocked(&plan)?;
+    let stored = AlterRequest { again: false, ..request.clone() };
     let queue = AlterQueue {
         id: IndexUuid::random().to_string(),
-        request: serde_json::to_string(request).map_err(|error| Error::internal(error.to_string()))?,
+        request: serde_json::to_string(&stored).map_err(|error| Error::internal(error.to_string()))?,
         documents_per_second: request.documents_per_second,
         pending: queued.into(),
         skipped: plan.skipped.into_iter().flatten().map(|skipped| (skipped.index, skipped.reason)).collect(),

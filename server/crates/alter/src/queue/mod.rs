@@ -12,6 +12,7 @@ use crate::plan::is_system;
 use crate::shape;
 use tandem_action::admin::vector_format;
 use tandem_api::alter::AlterRequest;
+use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names};
@@ -32,14 +33,23 @@ async fn reason_to_skip(services: &CcrServices, context: &Context, old: &IndexMe
         return Ok(Some("it is a system index, or belongs to a drill".to_owned()));
     }
 
-    // An index that has the definitions already is not copied for the sake of a pipeline or a newer format. So the same request can be
-    // sent again after a failure, and runs no pipeline twice.
-    let mut new = shape::new_index(&services.cluster.state(), old, request)?;
-    let needs_change = if request.mappings.is_some() || request.settings.is_some() || request.shards.is_some() {
-        !shape::changed_definitions(old, &new).is_empty()
+    let state = services.cluster.state();
+    let mut new = shape::new_index(&state, old, request)?;
+    let names_definitions = request.mappings.is_some() || request.settings.is_some() || request.shards.is_some();
+    if let Some(pipeline) = request.pipeline.as_deref() {
+        // Any other index is altered, or blocks the plan: to pass it over would leave documents that the pipeline was to change.
+        let runs_it = [DEFAULT_PIPELINE.text(&old.settings), FINAL_PIPELINE.text(&old.settings)].contains(&pipeline);
+        let is_as_wanted = runs_it && names_definitions && has_definitions(&state, old, request);
+        return Ok(is_as_wanted.then(|| "it has the definitions, and its writes go through the pipeline".to_owned()));
+    }
+
+    // An index that has the definitions already is not copied for the sake of a newer format. So the same request can be sent again
+    // after a failure.
+    let needs_change = if names_definitions {
+        !has_definitions(&state, old, request)
     } else {
         vector_format::choose(services, context, &mut new).await;
-        request.pipeline.is_some() || !shape::changes(old, &new).is_empty()
+        !shape::changes(old, &new).is_empty()
     };
 
     Ok(match (needs_change, old.state) {
@@ -47,4 +57,9 @@ async fn reason_to_skip(services: &CcrServices, context: &Context, old: &IndexMe
         (true, IndexState::Close) => Some("it is closed".to_owned()),
         (true, _) => None,
     })
+}
+
+/// Whether an index has the mapping, the settings and the shards that a request asks for. Pure.
+fn has_definitions(state: &ClusterState, old: &IndexMetadata, request: &AlterRequest) -> bool {
+    shape::new_index(state, old, request).is_ok_and(|new| shape::changed_definitions(old, &new).is_empty())
 }

@@ -1,9 +1,10 @@
 //! The one plan of an alter of several indices.
 
-use super::{reason_to_skip, templates};
+use super::{has_definitions, reason_to_skip, templates};
 use crate::control::{ALTER, check_rate};
 use crate::plan::{self, SAMPLE_DOCUMENTS, require_permissions};
 use crate::primaries::GetDiskSpace;
+use crate::repeats::{self, PIPELINE_HAS_RUN};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use tandem_common::{Context, Error, ErrorClass, Result, feature_level, join_in_b
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::allocation::watermarks::Watermarks;
-use tandem_state::alter_queue::{AlterQueue, QueuedIndex};
+use tandem_state::alter_queue::QueuedIndex;
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 use tandem_state::{ClusterState, DiskLevel, IndexMetadata, index_names};
 
@@ -24,8 +25,6 @@ const INDICES_MAX: usize = 1_000;
 const PLANNED_AT_ONCE: usize = 8;
 /// The indices share one sample, but each has at least this many documents in it.
 const SAMPLE_DOCUMENTS_MIN: usize = 50;
-
-const ALTERED_BEFORE: &str = "the same request has altered it before it stopped";
 
 enum Planned {
     Altered(AlterPlan),
@@ -53,17 +52,12 @@ pub(super) async fn make(
     }
 
     let sample_documents = (SAMPLE_DOCUMENTS / indices.len().max(1)).max(SAMPLE_DOCUMENTS_MIN);
-    let repeated = state.alter_queues.get(expression).filter(|earlier| repeats_pipeline(earlier, request));
-    // After a complete run, running the pipeline again may be the intention.
-    let earlier = repeated.filter(|earlier| earlier.stop.is_some());
-    let (finished, open): (Vec<_>, Vec<_>) = indices.iter().partition(|index| earlier.is_some_and(|earlier| has_altered(earlier, index)));
-    let planning: Vec<_> = open.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
+    let planning: Vec<_> = indices.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
     let mut plans = Vec::new();
-    let mut skipped: Vec<_> =
-        finished.iter().map(|index| SkippedIndex { index: index.name.clone(), reason: ALTERED_BEFORE.to_owned() }).collect();
+    let mut skipped = Vec::new();
     let mut queued = Vec::new();
     let mut copied_bytes = 0;
-    for (index, planned) in open.iter().zip(join_in_batches(PLANNED_AT_ONCE, planning).await) {
+    for (index, planned) in indices.iter().zip(join_in_batches(PLANNED_AT_ONCE, planning).await) {
         match planned? {
             Planned::Skipped(reason) => skipped.push(SkippedIndex { index: index.name.clone(), reason }),
             Planned::Altered(plan) => {
@@ -76,16 +70,6 @@ pub(super) async fn make(
 
     let mut whole = summed_up(expression, plans, skipped);
     whole.warnings.extend(templates::warnings(&state, &indices, request)?);
-    let is_altered_again = |index: &&Arc<IndexMetadata>| {
-        repeated.is_some_and(|earlier| has_altered(earlier, index)) && queued.iter().any(|queued| queued.name == index.name)
-    };
-    let again: Vec<&str> = indices.iter().filter(is_altered_again).map(|index| index.name.as_str()).collect();
-    if let Some(first) = again.first() {
-        let more = again.len() - 1;
-        whole
-            .warnings
-            .push(format!("[{first}] and {more} more have been through this pipeline in the last alter, and go through it again"));
-    }
     if queued.len() > 1 && would_reach_high_watermark(services, context, &state, copied_bytes).await? {
         whole.warnings.push(format!(
             "the old indices are kept beside the new ones, which need about {} together. A disk will reach the high watermark, at which \
@@ -116,22 +100,6 @@ pub(super) fn named(
     resolve::indices(state, &names, Purpose::Metadata)
 }
 
-/// Whether a request makes the same change with a pipeline as an earlier queue. The definitions of an index show whether it was altered,
-/// but nothing shows that a pipeline has run on it. Pure.
-fn repeats_pipeline(earlier: &AlterQueue, request: &AlterRequest) -> bool {
-    let is_same = |before: AlterRequest| {
-        (&before.pipeline, &before.mappings, &before.settings, before.shards)
-            == (&request.pipeline, &request.mappings, &request.settings, request.shards)
-    };
-    request.pipeline.is_some() && serde_json::from_str(&earlier.request).is_ok_and(is_same)
-}
-
-/// Whether a queue, or one that it has continued, has altered this index, and not an earlier one of its name. Pure.
-fn has_altered(queue: &AlterQueue, index: &IndexMetadata) -> bool {
-    let before = queue.skipped.iter().filter(|(_, reason)| reason == ALTERED_BEFORE).map(|(name, _)| name);
-    index.creation_date <= queue.started_millis && queue.altered.iter().chain(before).any(|name| *name == index.name)
-}
-
 /// Whether a disk reaches the high watermark if the data nodes share `added_bytes` evenly.
 #[tandem_common::boxed]
 async fn would_reach_high_watermark(services: &CcrServices, context: &Context, state: &ClusterState, added_bytes: u64) -> Result<bool> {
@@ -155,13 +123,22 @@ async fn plan_one(
     request: &AlterRequest,
     sample_documents: usize,
 ) -> Result<Planned> {
+    let state = services.cluster.state();
+    let repeat = repeats::blocker(&state, index, request);
+    if repeat.is_some() && has_definitions(&state, index, request) {
+        return Ok(Planned::Skipped(PIPELINE_HAS_RUN.to_owned()));
+    }
+
     let planned = match reason_to_skip(services, context, index, request).await {
         Ok(Some(reason)) => return Ok(Planned::Skipped(reason)),
         Ok(None) => plan::make(services, context, &index.name, request, sample_documents).await,
         Err(error) => Err(error),
     };
     match planned {
-        Ok((plan, _)) => Ok(Planned::Altered(plan)),
+        Ok((mut plan, _)) => {
+            plan.blockers.extend(repeat);
+            Ok(Planned::Altered(plan))
+        }
         Err(Error::IndexNotFound { .. }) => Ok(Planned::Skipped("it was deleted".to_owned())),
         // The request may fit some of the indices, as when only they have an analyzer. The plan names the others.
         Err(error) if error.class() == ErrorClass::Invalid => {

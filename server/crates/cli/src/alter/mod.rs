@@ -53,6 +53,9 @@ struct StartOptions {
     /// An ingest pipeline for the documents that are written before the switch
     #[arg(long, value_name = "NAME", value_parser = parse_name)]
     pipeline: Option<String>,
+    /// Run the pipeline also on indices that have been through it in an earlier alter
+    #[arg(long, requires = "pipeline")]
+    again: bool,
     /// Copy at most this many documents a second
     #[arg(long, value_name = "N", value_parser = parse_rate)]
     rate: Option<ThrottleRequest>,
@@ -146,6 +149,7 @@ impl AlterCommand {
             documents_per_second: options.rate.and_then(|rate| rate.documents_per_second),
             leave_followers: options.leave_followers,
             accept_access_changes: options.accept_access_changes,
+            again: options.again,
         });
         let dry_run = format!("{}?dry_run=true", self.path);
         let planned: AlterPlan = progress::during("trying a sample", Box::pin(call_new(&self.api, "POST", &dry_run, Some(&body)))).await?;

@@ -50,7 +50,10 @@ pub(super) fn plan(planned: &AlterPlan) -> Plan {
 
 /// Replaces the fields of the request in a sentence of the server by the options of the command.
 pub(super) fn with_options(sentence: &str) -> String {
-    sentence.replace("[leave_followers]", "--leave-followers").replace("[accept_access_changes]", "--accept-access-changes")
+    sentence
+        .replace("[leave_followers]", "--leave-followers")
+        .replace("[accept_access_changes]", "--accept-access-changes")
+        .replace("[again]", "--again")
 }
 
 /// What a run is doing, or how it has ended.
