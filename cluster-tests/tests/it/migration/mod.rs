@@ -1,5 +1,6 @@
 //! `_changes`, the push and migrations. The old cluster is a Tandem node behind a proxy that a test can make misbehave.
 
+mod carried;
 mod changes;
 mod checks;
 mod dated;

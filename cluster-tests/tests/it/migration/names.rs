@@ -112,7 +112,7 @@ fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept(
     assert_eq!(settings_version(), before, "writes were blocked before the refusal");
     old.node.must(200, "DELETE", "/_data_stream/was-stream", None);
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("is not overwritten"));
-    migrate(&node, 0, &["rollback", "--yes"]);
+    migrate(&node, 0, &["rollback", "--yes", "--skip-refused"]);
     assert_eq!(old.node.must(200, "GET", POLICY, None)["policy"]["description"], "original");
     assert_eq!(status_of(&old.node, "GET", "/v1/_alias/was-stream"), 200);
     for name in ["was-alias", "was-index"] {

@@ -267,3 +267,27 @@ fn a_push_that_keeps_versions_takes_writes_that_repeat_one() {
     }
     assert_eq!(node.must(200, "GET", PUSH, None)["status"], "SYNCING");
 }
+
+#[test]
+#[ignore = "ci"]
+fn a_push_pauses_when_its_target_is_restored_or_rolled_over() {
+    let (old, node) = pushing("", "sequence");
+    let restored = json!({"a": {"settings": {"index.history.uuid": "of-the-restore"}}});
+    old.intercept(move |request| request.target.starts_with("/a?").then(|| (200, restored.clone())));
+    write(&node, "a", 51..52, "later");
+    assert!(paused_for(&node).contains("was restored from a snapshot"));
+
+    let push = "/_plugins/_replication/.ds-logs-000001/_push";
+    let append = || node.must(201, "POST", "/logs/_doc", Some(&json!({"@timestamp": 1})));
+    for cluster in [&old.node, &node] {
+        cluster.must(200, "PUT", "/_index_template/logs", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
+        cluster.must(200, "PUT", "/_data_stream/logs", None);
+    }
+    node.must(200, "PUT", push, Some(&json!({"target_alias": "old"})));
+    append();
+    eventually(LIMIT, "the document is pushed", || sources(&old.node, "logs").len() == 1);
+    old.node.must(200, "POST", "/logs/_rollover", None);
+    append();
+    eventually(LIMIT, "the push is paused", || node.must(200, "GET", push, None)["status"] == "PAUSED");
+    assert_eq!(sources(&old.node, "logs").len(), 1);
+}

@@ -58,7 +58,7 @@ fn what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write(
     for target in ["/.ds-logs-a-000001", "/_data_stream/logs-b", "/_data_stream/logs-c"] {
         node.must(200, "DELETE", target, None);
     }
-    migrate(&node, 0, &["rollback", "--yes"]);
+    migrate(&node, 0, &["rollback", "--yes", "--skip-refused"]);
     append(&old.node, 403, "logs-b", "2");
     old.node.must(200, "PUT", "/.ds-logs-c-000001/_settings", Some(&json!({"index.blocks.write": null})));
     append(&old.node, 201, "logs-c", "2");
@@ -130,4 +130,16 @@ fn finish_tells_the_delete_of_a_document_that_is_older_than_its_push_from_the_wr
     old.node.must(404, "DELETE", "/.ds-logs-c-000002/_doc/3?wait_for_active_shards=1", None);
     let printed = migrate(&node, 1, &["finish", "--yes"]);
     assert!(printed.contains("[logs-c] in the old cluster differ by [1]") && !printed.contains("[logs-b]"), "{printed}");
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_rollback_does_not_show_a_deleted_backing_index_again() {
+    let (old, node) = moved("", three_streams);
+    node.must(200, "DELETE", "/.ds-logs-a-000001", None);
+
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("DELETE /.ds-logs-a-000001"));
+    old.node.must(200, "DELETE", "/.ds-logs-a-000001", None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(Vec::from_iter(sources(&old.node, "logs-a").into_keys()), ["2"]);
 }

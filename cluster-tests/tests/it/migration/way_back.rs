@@ -203,7 +203,8 @@ fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is
         }
         request.target.ends_with("/policies/refused").then_some((400, Value::Null))
     });
-    migrate(&node, 0, &["rollback", "--yes"]);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("it has refused policy [refused]"));
+    migrate(&node, 0, &["rollback", "--yes", "--skip-refused"]);
 
     assert_eq!(old.node.must(200, "GET", &path("changed"), None)["policy"]["description"], "second");
     assert_eq!(status_of(&old.node, "GET", &path("deleted")), 404);

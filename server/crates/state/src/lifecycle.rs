@@ -1,5 +1,6 @@
 //! Index state management: the stored policies, and the progress of each managed index.
 
+use crate::streams::RolloverInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -79,6 +80,15 @@ pub struct PolicyChange {
     pub user: Option<User>,
 }
 
+/// The times from which a policy counts the ages of an index.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct IndexAge {
+    /// Epoch milliseconds.
+    pub creation_date: i64,
+    /// Its rollovers, by alias or data stream.
+    pub rollover_info: BTreeMap<String, RolloverInfo>,
+}
+
 /// The position of an index in its policy. Times are epoch milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -95,13 +105,38 @@ pub struct Progress {
     pub completed: bool,
     /// Whether a rollover action has rolled the index over; `None` before such an action.
     pub rolled_over: Option<bool>,
-    /// When the action found that the index had been rolled over. A follower has no other record of that.
+    /// When the action found that the index had been rolled over. A follower has no other record of that. Without `rolled_over`, it is
+    /// the [origin of the age](Self::age_origin). That has no field of its own, because a standby of 0.13 must carry it.
     pub rolled_over_at: Option<i64>,
     /// The index that the rollover created.
     pub rolled_over_index_name: Option<String>,
 }
 
+/// The time of a rollover that is still to come.
+const NOT_YET: i64 = i64::MAX;
+
 impl Progress {
+    /// Whether the policy was about to end the writes to a write index, and has not seen its rollover yet.
+    pub fn awaits_rollover(&self) -> bool {
+        self.rolled_over.is_none() && self.rolled_over_at == Some(NOT_YET)
+    }
+
+    /// Notes that the index [awaits its rollover](Self::awaits_rollover).
+    pub fn await_rollover(&mut self) {
+        self.count_age_from(NOT_YET);
+    }
+
+    /// Returns the time of that rollover, from which the age of the index counts instead of its creation.
+    pub fn age_origin(&self) -> Option<i64> {
+        if self.rolled_over.is_some() || self.awaits_rollover() { None } else { self.rolled_over_at }
+    }
+
+    /// Sets the [origin of the age](Self::age_origin).
+    pub fn count_age_from(&mut self, millis: i64) {
+        self.rolled_over = None;
+        self.rolled_over_at = Some(millis);
+    }
+
     /// Whether an action has failed permanently. Only `_plugins/_ism/retry` restarts it.
     pub fn has_failed(&self) -> bool {
         self.action.as_ref().is_some_and(|action| action.failed)

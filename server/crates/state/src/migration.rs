@@ -1,5 +1,6 @@
 //! The moves from OpenSearch or Elasticsearch to this cluster.
 
+use crate::lifecycle::{IndexAge, Progress};
 use crate::streams::split_backing_name;
 use crate::{ClusterState, IndexMetadata, write_aliases};
 use serde::{Deserialize, Serialize};
@@ -307,6 +308,12 @@ pub struct MigratedIndex {
     pub write_aliases: Vec<String>,
     /// The policy that manages it in the old cluster.
     pub policy: Option<String>,
+    /// Its age there. From feature level 14 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub age: Option<IndexAge>,
+    /// How far it has come in that policy. From feature level 14 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
 }
 
 #[cfg(test)]

@@ -63,6 +63,10 @@ pub struct Push {
     /// By shard, how many documents of its snapshot a data stream is known to have taken. A number never falls. Needs feature level 11.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub snapshot_documents: Vec<u64>,
+    /// The `index.history.uuid` of the target, which a restore changes; empty if it has none. `None` before feature level 14, and in a
+    /// migration, which watches its targets itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target_history: Option<String>,
 }
 
 impl Push {

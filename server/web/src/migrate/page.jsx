@@ -99,10 +99,16 @@ function Migration({ alias, status, send }) {
           title={`${STEPS[asked].title}: ${alias}`}
           submit={STEPS[asked].title}
           danger
-          onSubmit={() => send(asked, {})}
+          onSubmit={(values) => send(asked, values.skip_refused ? { skip_refused: true } : {})}
           onClose={() => setAsked("")}
         >
           <p>{STEPS[asked].text}</p>
+          {asked === "rollback" && phase === "moved" && (
+            <label class="check">
+              <input type="checkbox" name="skip_refused" /> Skip refused: go back although the old cluster has refused changes, or still
+              shows deleted indices
+            </label>
+          )}
           {asked === "finish" && <Remains send={send} />}
         </FormDialog>
       )}

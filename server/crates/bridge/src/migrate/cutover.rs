@@ -7,7 +7,7 @@ use super::last_writes::{self, Marks};
 use super::phases::{Attempt, Work, failed, is_refusal};
 use super::step::Step;
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{deferred_settings, definition_sync, following, index_settings, inventory, peculiar, unreadable, way_back};
+use super::{ages, deferred_settings, definition_sync, following, index_settings, inventory, peculiar, unreadable, way_back};
 use crate::follower::{self, lists};
 use crate::push::{self, Found, target};
 use crate::{Connection, Method, encode};
@@ -17,7 +17,7 @@ use std::time::Duration;
 use tandem_action::admin::block;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_WRITE, WAIT_FOR_ACTIVE_SHARDS};
-use tandem_common::{Error, Result, join_in_batches, poll_until};
+use tandem_common::{Error, Result, feature_level, join_in_batches, poll_until};
 use tandem_following::{api, write_aliases};
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
@@ -115,13 +115,23 @@ async fn note(work: &Work<'_>, name: &str, there: &OldIndex) -> Result<MigratedI
         former_settings.extend(there.target.settings_that_stall().1);
     }
     former_settings.extend(deferred_settings::among(&there.target.settings));
-    let mut policy = None;
+    let state = work.services.cluster.state();
+    let uuid = Some(state.index(name)?.uuid.clone());
+    let mut noted = MigratedIndex { uuid, former_settings, write_aliases: flagged_aliases(there), ..MigratedIndex::default() };
+
+    let keeps_ages = state.feature_level >= feature_level::MIGRATED_AGES;
+    if keeps_ages {
+        noted.age = ages::age_of(work, there).await?;
+    }
     if !work.migration.policies.is_empty() {
         let explained = work.connection.fetch(&format!("/_plugins/_ism/explain/{}", encode(&there.name))).await?;
-        policy = explained[&there.name]["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
+        let explained = &explained[&there.name];
+        noted.policy = explained["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
+        if keeps_ages && let Some(policy) = noted.policy.as_ref().and_then(|id| work.migration.policies.get(id)) {
+            noted.progress = ages::progress_of(explained, policy, clock::wall_millis());
+        }
     }
-    let uuid = Some(work.services.cluster.state().index(name)?.uuid.clone());
-    Ok(MigratedIndex { uuid, former_settings, write_aliases: flagged_aliases(there), policy })
+    Ok(noted)
 }
 
 /// Returns the aliases that name an old index as their write index. Pure.
@@ -279,6 +289,12 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
     for_each(following, |name| async move { api::open(services, context, &name, Some(Cause::Cutover.into())).await }).await?;
     let state = services.cluster.state();
     let (mut write_indices, mut blocked, mut commands) = (BTreeMap::new(), Vec::new(), Vec::new());
+    // Before the policies, whose templates take only the indices that are younger than they are.
+    let aged = migration.indices.values().filter_map(|noted| noted.uuid.clone().zip(noted.age.clone()));
+    let ages: BTreeMap<_, _> = aged.collect();
+    if !ages.is_empty() {
+        commands.push(LifecycleCommand::Backdate(ages));
+    }
     for (id, definition) in &migration.policies {
         let (id, definition, user) = (id.clone(), definition.clone(), migration.user.clone());
         commands.push(LifecycleCommand::PutPolicy { id, definition, user, expected: Expected::Anything });
@@ -290,8 +306,11 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
         write_indices.extend(noted.write_aliases.iter().filter(is_turned_off).map(|alias| (alias.clone(), name.clone())));
         blocked.extend(was_blocked(noted).then(|| name.clone()));
         if let Some(policy) = noted.policy.clone().filter(|policy| migration.policies.contains_key(policy)) {
-            let (indices, user) = (vec![index.uuid.clone()], migration.user.clone());
-            commands.push(LifecycleCommand::Attach { indices, policy, user, is_inherited: false });
+            let user = migration.user.clone();
+            commands.push(match noted.progress.clone() {
+                Some(progress) => LifecycleCommand::Continue { index: index.uuid.clone(), policy, user, progress },
+                None => LifecycleCommand::Attach { indices: vec![index.uuid.clone()], policy, user, is_inherited: false },
+            });
         }
     }
     deferred_settings::apply(work).await?;

@@ -136,6 +136,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
         ask(connection, &format!("/{path}/_stats/docs?level=shards"), "reading its statistics", &mut notes).await?;
         ask(connection, &format!("/_cluster/state/metadata/{path}?filter_path=cluster_uuid"), "reading the cluster state", &mut notes)
             .await?;
+        notes.extend(super::hidden::refusal(connection, &listed.name_there).await);
     }
     notes.extend(deferred_settings::notes(&services.cluster.state(), &described["settings"]));
     notes.extend(peculiar::notes(&described["settings"]));

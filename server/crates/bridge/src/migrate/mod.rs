@@ -6,6 +6,7 @@
 //! write. The subject of a migration is its patterns: the side that does not lead gets the creations, deletions, aliases and definitions of
 //! the other (`following`, `way_back`), and creates no selected index itself (`fence`).
 
+mod ages;
 mod analysis;
 mod blocks;
 mod closed;
@@ -22,6 +23,7 @@ mod definition_sync;
 mod definitions;
 mod deleted;
 mod difference;
+mod differences;
 mod doubts;
 mod evidence;
 mod fence;
@@ -30,6 +32,7 @@ mod fenced_names;
 mod finish;
 mod following;
 mod generations;
+mod hidden;
 mod in_use;
 mod index_settings;
 mod inventory;
@@ -294,12 +297,22 @@ fn has_cutover_begun(alias: &str, migration: &Migration, request: CutoverRequest
     }
 }
 
+/// The options of a rollback.
+#[derive(Clone, Copy, Debug)]
+pub struct RollbackRequest {
+    /// How long writes may be stopped.
+    pub drain_timeout: Duration,
+    /// Whether to go back although the old cluster has refused changes, or still shows indices that were deleted here.
+    pub skips_refused: bool,
+}
+
 /// Begins to move the writes back to the old cluster. Before the promotion, it calls the cut-over off.
 ///
 /// # Errors
-/// The old cluster has not been kept current.
+/// The old cluster has not been kept current, or differs from this one.
 #[tandem_common::boxed]
-pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, drain_timeout: Duration) -> Result<()> {
+pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, request: RollbackRequest) -> Result<()> {
+    let RollbackRequest { drain_timeout, skips_refused } = request;
     retry_on_conflict(context, || async {
         let migration = to_change(services, context, alias)?;
         let phase = match migration.phase {
@@ -314,6 +327,9 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
         };
         let mut next = Migration { drain_timeout, failure: None, ..entering(&migration, phase) };
         if phase == Phase::DrainingPush {
+            if !skips_refused {
+                differences::refuse(services, alias, &migration).await?;
+            }
             next.ledger.is_ready_to_open = false;
             for index in way_back::present(&services.cluster.state(), &migration) {
                 index_settings::note_block(&index, next.indices.entry(index.name.clone()).or_default());

@@ -202,8 +202,7 @@ async fn warnings(connection: &Connection) -> Vec<String> {
     let has_plugin = plugins.iter().any(|name| SECURITY_PLUGINS.iter().any(|security| name.starts_with(security)));
     if has_plugin || connection.fetch("/_security/_authenticate").await.is_ok() {
         warnings.push("Users and roles are not moved.".to_owned());
-        warnings
-            .push("What document- or field-level security hides from the connection's user is left behind without an error.".to_owned());
+        warnings.push("A field that a role masks for the connection's user is copied as it is shown.".to_owned());
     }
     if connection.version().await.is_ok_and(|version| version.product == Product::Elasticsearch) {
         warnings.push("Elasticsearch's own clients refuse other servers from 7.14 on; use those of OpenSearch.".to_owned());

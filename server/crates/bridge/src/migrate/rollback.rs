@@ -91,7 +91,9 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
         return Ok(Attempt::Waiting(String::new()));
     }
     let known = present_names(&work.services.cluster.state(), work.migration);
+    let named = work.migration.ledger.refused.clone();
     let (old, _) = check(work).await?;
+    refuse_unnamed(work, &named)?;
     // Lifting needs the record, which a person may have deleted.
     fence::raise(work, &old).await?;
     if present_names(&work.services.cluster.state(), work.migration) != known || !work.migration.ledger.creating.is_empty() {
@@ -183,12 +185,18 @@ async fn send_ahead(work: &mut Work<'_>, state: &ClusterState, names: &[String])
     send_mappings(work, state, names).await?;
     // A refusal counts as named in the next attempt, so no other error may hide it.
     let sent = policies::send(work).await;
+    refuse_unnamed(work, &named)?;
+    sent.map(|()| None)
+}
+
+/// Fails if the old cluster has refused more than what was `named` before.
+fn refuse_unnamed(work: &Work<'_>, named: &BTreeMap<String, String>) -> Result<()> {
     let unnamed = work.migration.ledger.refused.iter().filter(|(subject, _)| !named.contains_key(*subject));
     let reasons: Vec<String> = unnamed.map(|(subject, reason)| format!("{subject}: {reason}")).collect();
     if reasons.is_empty() {
-        return sent.map(|()| None);
+        return Ok(());
     }
-    Err(failed(format!("the old cluster refuses {}; repeat the rollback to go back without that", reasons.join("; "))))
+    Err(failed(format!("the old cluster refuses {}; repeat the rollback with [skip_refused] to go back without that", reasons.join("; "))))
 }
 
 /// Waits briefly for the old cluster to have the writes that were made until now, and returns whether it has.

@@ -9,6 +9,7 @@ pub(super) mod mapping;
 pub(super) mod other_writers;
 mod overview;
 mod pause;
+mod replaced_target;
 pub(super) mod target;
 mod task;
 
@@ -24,7 +25,7 @@ use serde_json::Map;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Context, Error, ErrorClass, IndexUuid, Result, log};
+use tandem_common::{Context, Error, ErrorClass, IndexUuid, Result, feature_level, log};
 use tandem_following::CcrServices;
 use tandem_following::changes::{self, BeginFeed, EndFeed, PUSH_LEASE as LEASE, Start, ask_primaries, shard};
 use tandem_indices::ShardKey;
@@ -201,6 +202,8 @@ async fn prepare(
     ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, LEASE.to_owned())).await?;
     let starts =
         ask_primaries(services, context, &index, |uuid, number| BeginFeed(uuid, number, request.start, Some(LEASE.to_owned()))).await?;
+    let is_watched = !request.fences && state.feature_level >= feature_level::WATCHED_PUSH_TARGETS;
+    let target_history = is_watched.then(|| replaced_target::history_in(&target.settings).to_owned());
     let push = Push {
         epoch: 0,
         paused: Some(PushPause::NotBegun.reason().to_owned()),
@@ -217,6 +220,7 @@ async fn prepare(
         former_settings,
         has_lost_history: false,
         snapshot_documents: Vec::new(),
+        target_history,
     };
     change(services, context, &index.uuid, None, Some(push)).await
 }

@@ -207,6 +207,7 @@ impl Task {
             }
             there => there?,
         };
+        super::replaced_target::check(connection, push).await?;
         let sent_max = *self.sent_max.get_or_insert_with(|| primary.history().max_seq_no.0);
         let Some(&there) = there.get(&number) else { return Ok(()) };
         other_writers::check(push, number, there, sent_max.max(from.next - 1))?;

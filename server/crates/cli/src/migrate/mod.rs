@@ -83,6 +83,9 @@ enum Step {
         /// How long writes may be stopped before it is given up
         #[arg(long, default_value = "60s", value_name = "TIME")]
         drain_timeout: String,
+        /// Go back although the old cluster has refused changes, or still shows indices that were deleted here
+        #[arg(long)]
+        skip_refused: bool,
         #[command(flatten)]
         consent: Consent,
     },
@@ -193,9 +196,12 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
             }
             Box::pin(migration.change("_cutover", &body, consent, plan)).await
         }
-        Step::Rollback { drain_timeout, consent } => {
-            Box::pin(migration.change("_rollback", &json!({"drain_timeout": drain_timeout}), consent, pages::rollback(&migration.alias)))
-                .await
+        Step::Rollback { drain_timeout, skip_refused, consent } => {
+            let mut body = json!({"drain_timeout": drain_timeout});
+            if *skip_refused {
+                body["skip_refused"] = Value::Bool(true);
+            }
+            Box::pin(migration.change("_rollback", &body, consent, pages::rollback(&migration.alias))).await
         }
         Step::Finish { force, consent } => {
             let mut plan = pages::finish(&migration.alias);

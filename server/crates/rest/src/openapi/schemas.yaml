@@ -320,7 +320,7 @@ ChangesConsumer: {from: = now snapshot}
 Migration: {indices: [string], definitions: [string], skip_refused: boolean, accept_filtered_source: boolean}
 CompareSearches: {searches!: [{index!: string, body: object}]}
 Cutover: {drain_timeout: time, push: boolean, versions: = sequence keep, force: boolean}
-Rollback: {drain_timeout: time}
+Rollback: {drain_timeout: time, skip_refused: boolean}
 Finish: {force: boolean}
 FollowRuleName: {leader_alias!: string, name!: string}
 FollowRule:

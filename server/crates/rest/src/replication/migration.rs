@@ -11,7 +11,9 @@ use http::Method;
 use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_bridge::migrate::compare::{self, Compared, Search};
-use tandem_bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, LeftBehind, Plan, Selection, Status};
+use tandem_bridge::migrate::{
+    self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, LeftBehind, Plan, RollbackRequest, Selection, Status,
+};
 use tandem_bridge::translate::{Note, Verdict};
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
@@ -137,11 +139,16 @@ async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
 }
 
 async fn rollback(app: App, call: Call) -> Result<Json<MigrationJson>> {
-    let (waits, mut limit) = (waits(&call)?, DRAIN_TIMEOUT);
+    let waits = waits(&call)?;
+    let mut request = RollbackRequest { drain_timeout: DRAIN_TIMEOUT, skips_refused: false };
     for field in fields_of(&call)? {
-        limit = if field.name == "drain_timeout" { drain_timeout(&field)? } else { return Err(field.unknown()) };
+        match field.name.as_str() {
+            "drain_timeout" => request.drain_timeout = drain_timeout(&field)?,
+            "skip_refused" => request.skips_refused = field.bool()?,
+            _ => return Err(field.unknown()),
+        }
     }
-    migrate::rollback(&app.services, &working(&call), call.value("alias"), limit).await?;
+    migrate::rollback(&app.services, &working(&call), call.value("alias"), request).await?;
     answer(&app, &call, waits).await
 }
 

@@ -2,12 +2,13 @@
 
 use super::Facts;
 use crate::ClusterState;
-use crate::lifecycle::{Lifecycle, ManagedIndex, PolicyChange, Progress, StoredPolicy};
+use crate::lifecycle::{IndexAge, Lifecycle, ManagedIndex, PolicyChange, Progress, StoredPolicy};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::security::User;
-use tandem_common::settings::catalogue::AUTO_MANAGE;
+use tandem_common::settings::catalogue::{AUTO_MANAGE, CREATION_DATE};
 use tandem_common::{Error, IndexUuid, Result};
 
 /// How many deleted followers are remembered: 27 years of daily indices.
@@ -58,6 +59,19 @@ pub enum LifecycleCommand {
     },
     /// Remembers a leader index whose follower a policy is about to delete.
     DeletingFollowerOf(IndexUuid),
+    /// Gives migrated indices the ages that they have in the old cluster. Needs feature level 14.
+    Backdate(BTreeMap<IndexUuid, IndexAge>),
+    /// Attaches a policy to a migrated index that has none, at the position that it has in the old cluster. Needs feature level 14.
+    Continue {
+        /// The index.
+        index: IndexUuid,
+        /// The policy's id.
+        policy: String,
+        /// The user whose permissions the actions run with.
+        user: Option<User>,
+        /// The position.
+        progress: Progress,
+    },
 }
 
 /// The condition under which a policy is stored.
@@ -93,20 +107,14 @@ impl LifecycleCommand {
             }
             Self::DeletePolicy(id) => drop(lifecycle.policies.remove(id).ok_or_else(|| not_found(format!("Policy {id} is not found")))?),
             Self::Attach { indices, policy, user, is_inherited } => {
-                let policy = lifecycle.policies.get(policy).cloned().ok_or_else(|| not_found(format!("Could not find policy={policy}")))?;
-                let managed = Arc::new(ManagedIndex {
-                    revision: seq_no,
-                    policy,
-                    user: user.clone(),
-                    change: None,
-                    is_inherited: *is_inherited,
-                    progress: Progress::default(),
-                });
-                for uuid in indices.iter().filter(|uuid| state.routing.contains_key(uuid)) {
-                    lifecycle.removed.remove(uuid);
-                    lifecycle.managed.entry(uuid.clone()).or_insert_with(|| Arc::clone(&managed));
-                }
+                let managed = ManagedIndex { is_inherited: *is_inherited, ..new_entry(&lifecycle, policy, user.as_ref(), seq_no)? };
+                attach(state, &mut lifecycle, indices, managed);
             }
+            Self::Continue { index, policy, user, progress } => {
+                let managed = ManagedIndex { progress: progress.clone(), ..new_entry(&lifecycle, policy, user.as_ref(), seq_no)? };
+                attach(state, &mut lifecycle, std::slice::from_ref(index), managed);
+            }
+            Self::Backdate(ages) => backdate(state, ages),
             Self::Detach(indices) => detach(state, &mut lifecycle, indices),
             Self::ChangePolicy(indices, change) => {
                 for (_, managed) in lifecycle.managed.iter_mut().filter(|(uuid, _)| indices.contains(uuid)) {
@@ -132,6 +140,32 @@ impl LifecycleCommand {
         }
         state.lifecycle = Arc::new(lifecycle);
         Ok(())
+    }
+}
+
+fn new_entry(lifecycle: &Lifecycle, policy: &str, user: Option<&User>, revision: u64) -> Result<ManagedIndex> {
+    let policy = lifecycle.policies.get(policy).cloned().ok_or_else(|| not_found(format!("Could not find policy={policy}")))?;
+    Ok(ManagedIndex { revision, policy, user: user.cloned(), change: None, is_inherited: false, progress: Progress::default() })
+}
+
+fn attach(state: &ClusterState, lifecycle: &mut Lifecycle, indices: &[IndexUuid], managed: ManagedIndex) {
+    let managed = Arc::new(managed);
+    for uuid in indices.iter().filter(|uuid| state.routing.contains_key(uuid)) {
+        lifecycle.removed.remove(uuid);
+        lifecycle.managed.entry(uuid.clone()).or_insert_with(|| Arc::clone(&managed));
+    }
+}
+
+fn backdate(state: &mut ClusterState, ages: &BTreeMap<IndexUuid, IndexAge>) {
+    for index in state.indices.matching_mut(|index| ages.contains_key(&index.uuid)) {
+        let index = Arc::make_mut(index);
+        let age = &ages[&index.uuid];
+        // An index that began here, and was pushed before a rollback, is younger there.
+        index.creation_date = index.creation_date.min(age.creation_date);
+        Arc::make_mut(&mut index.settings).set(CREATION_DATE.key, index.creation_date.to_string());
+        for (target, rollover) in &age.rollover_info {
+            index.rollover_info.entry(target.clone()).or_insert_with(|| rollover.clone());
+        }
     }
 }
 

@@ -159,7 +159,8 @@ fn in_lifecycle(state: &ClusterState, group: &Group, command: &LifecycleCommand)
         LifecycleCommand::Attach { indices, .. } | LifecycleCommand::Detach(indices) | LifecycleCommand::ChangePolicy(indices, _) => {
             indices
         }
-        LifecycleCommand::Advance { index, .. } => std::slice::from_ref(index),
+        LifecycleCommand::Advance { index, .. } | LifecycleCommand::Continue { index, .. } => std::slice::from_ref(index),
+        LifecycleCommand::Backdate(ages) => &Vec::from_iter(ages.keys().cloned()),
         LifecycleCommand::DeletingFollowerOf(_) => return None,
     };
     let mut indices = indices.iter().filter_map(|uuid| state.index_by_uuid(uuid));
