@@ -113,7 +113,7 @@ fn a_policy_runs_on_a_whole_index_while_other_managed_indices_are_still_coming()
     let store = Store::folder();
     lost_cluster(&store, 2, |node| {
         let waits = json!({"name": "waits", "transitions": [{"state_name": "ends", "conditions": {"min_doc_count": DOCUMENTS + 1}}]});
-        let states = json!([waits, {"name": "ends", "actions": [{"close": {}}]}]);
+        let states = json!([waits, {"name": "ends", "actions": [{"index_priority": {"priority": 77}}]}]);
         let policy = json!({"policy": {"description": "", "default_state": "waits", "states": states}});
         node.must(201, "PUT", "/_plugins/_ism/policies/p", Some(&policy));
         node.must(200, "POST", "/_plugins/_ism/add/o*", Some(&json!({"policy_id": "p"})));
@@ -124,8 +124,8 @@ fn a_policy_runs_on_a_whole_index_while_other_managed_indices_are_still_coming()
     node.must(200, "POST", &format!("{ARCHIVE}/_turn_on"), Some(&json!({"parts": ["policies"]})));
 
     write(&node, "orders", 0..DOCUMENTS + 1, 16);
-    let status = || node.must(200, "GET", "/_cat/indices/orders-000001?format=json&h=status", None)[0]["status"].take();
-    eventually_seen(LIMIT, "the policy closes the index", status, |status| status == "close");
+    let settings = || node.must(200, "GET", "/orders-000001/_settings", None)["orders-000001"]["settings"]["index"].take();
+    eventually_seen(LIMIT, "the policy changes the index", settings, |settings| settings["priority"] == "77");
 
     // An index that was whole is no failure of the restore when it goes.
     node.must(200, "DELETE", "/o*?expand_wildcards=all", None);

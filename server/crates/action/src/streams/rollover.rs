@@ -152,7 +152,10 @@ fn refuse_alias_in_templates(templates: &Templates, index: &CreateIndex, alias: 
 }
 
 /// Returns the name of the next index. Date math in the provided name of the old index is preserved.
-fn next_name(old: &IndexMetadata) -> Result<String> {
+///
+/// # Errors
+/// The name does not end in a number.
+pub fn next_name(old: &IndexMetadata) -> Result<String> {
     increment_suffix(old.date_math_name().unwrap_or(&old.name))
 }
 

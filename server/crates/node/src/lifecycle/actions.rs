@@ -73,9 +73,11 @@ impl Attempt<'_> {
         Ok(match &action.kind {
             ActionKind::Rollover(rollover) => self.rollover_readiness(rollover).await,
             ActionKind::Delete | ActionKind::Close if state.snapshots.is_snapshotting(&index.uuid) => self.waiting(AWAITS_SNAPSHOT),
-            ActionKind::Delete if is_follower && self.written_stream().is_some() => self.waiting("Pending rollover of the leader index"),
             ActionKind::WriteBlock(_) | ActionKind::ForceMerge(_) | ActionKind::Alias(_) | ActionKind::Shrink(_) if is_follower => {
                 Readiness::Done(format!("Skipped {} on a follower index", action.name))
+            }
+            ActionKind::WriteBlock(changes) if !BLOCKS_WRITE.get(changes) && state.unfinished_resize_of(&index.uuid).is_some() => {
+                self.waiting("Waiting for a resize of the index to finish")
             }
             ActionKind::StopReplication if !is_follower => Readiness::Done("The index is not a follower".into()),
             ActionKind::ForceMerge(_) => {
@@ -137,13 +139,6 @@ impl Attempt<'_> {
         Ok(Context { subject: Subject::Node, ..self.context.clone() })
     }
 
-    /// Returns the data stream that has this index as its write index.
-    fn written_stream(&self) -> Option<String> {
-        let state = self.services.cluster.state();
-        let stream = state.data_stream_of(&self.index.name).filter(|(_, stream)| stream.write_index() == Some(&self.index.name));
-        stream.map(|(name, _)| name.clone())
-    }
-
     /// Returns the index as it is now, unless it is gone.
     fn present(&self) -> Vec<Arc<IndexMetadata>> {
         Vec::from_iter(self.services.cluster.state().index_by_uuid(&self.index.uuid).cloned())
@@ -157,14 +152,11 @@ impl Attempt<'_> {
         open_close::close(&self.services.cluster, &context, self.names()).await.map(drop)
     }
 
-    async fn delete(&mut self) -> Result<()> {
+    async fn delete(&self) -> Result<()> {
         let (services, index, mut context) = (self.services, self.index, self.permitted("indices:admin/delete")?);
         if let Some(entry) = self.leader() {
             submit(services, &context, LifecycleCommand::DeletingFollowerOf(entry.leader_uuid.clone())).await?;
             tandem_following::api::stop(services, &context, &index.name).await?;
-        }
-        if self.written_stream().is_some() {
-            self.roll_over(&super::policy::Rollover { any_of: Vec::new(), copy_alias: false, prevent_empty: false }).await?;
         }
         delete_index::refuse_blocked(&services.cluster.state(), index)?;
         flush::before_deletion(services, &mut context, &self.present()).await;

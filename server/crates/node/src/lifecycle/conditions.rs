@@ -41,7 +41,7 @@ impl Measure {
         matches!(self, Self::Documents | Self::Size | Self::PrimaryShardSize)
     }
 
-    fn is_age(self) -> bool {
+    pub(super) fn is_age(self) -> bool {
         matches!(self, Self::IndexAge | Self::RolloverAge | Self::StateAge | Self::Cron)
     }
 }
@@ -96,7 +96,7 @@ impl Condition {
         let Observed { index, progress, primaries, .. } = observed;
         let age = |since: i64| u64::try_from(observed.now_millis.saturating_sub(since)).unwrap_or(0);
         Some(match self.measure {
-            Measure::IndexAge => age(index.creation_date),
+            Measure::IndexAge => age(progress.age_origin().unwrap_or(index.creation_date)),
             Measure::RolloverAge => age(index.rollover_info.values().map(|rollover| rollover.time).min().or(progress.rolled_over_at)?),
             Measure::StateAge => age(progress.state.as_ref()?.1),
             Measure::Cron => age(progress.action.as_ref()?.start_time),

@@ -19,6 +19,7 @@ mod run;
 mod scheduler;
 mod shrink;
 mod templates;
+mod write_index;
 
 pub(crate) use scheduler::start;
 

@@ -112,10 +112,11 @@ pub(super) fn enter(progress: &Progress, state: &str, text: String, now: i64) ->
 }
 
 fn begin(progress: &Progress, name: &str, step: &str, position: Option<usize>, now: i64) -> Progress {
+    let is_first_rollover = name == "rollover" && progress.rolled_over.is_none() && progress.age_origin().is_none();
     Progress {
         action: Some(ActionProgress { name: name.to_owned(), position, start_time: now, ..ActionProgress::default() }),
         step: Some(Step { name: step.to_owned(), start_time: now, step_status: StepStatus::Starting }),
-        rolled_over: progress.rolled_over.or((name == "rollover").then_some(false)),
+        rolled_over: if is_first_rollover { Some(false) } else { progress.rolled_over },
         ..progress.clone()
     }
 }

@@ -11,14 +11,19 @@ use tandem_common::settings::catalogue::{OLD_ROLLOVER_ALIAS, OLD_ROLLOVER_SKIP, 
 use tandem_security::access;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, index_names};
 
+/// Returns the `rollover_alias` of an index.
+pub(super) fn configured_alias(index: &IndexMetadata) -> Option<&str> {
+    let configured = ROLLOVER_ALIAS.explicit_text(&index.settings).or_else(|| OLD_ROLLOVER_ALIAS.explicit_text(&index.settings));
+    configured.filter(|alias| !alias.is_empty())
+}
+
 /// Returns the data stream or alias to roll over. If no rollover alias is set, uses the alias that has or had this index as its write
 /// index, provided there is exactly one.
-fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'a str> {
-    let configured = ROLLOVER_ALIAS.explicit_text(&index.settings).or_else(|| OLD_ROLLOVER_ALIAS.explicit_text(&index.settings));
+pub(super) fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'a str> {
     let mut write_aliases =
         index.aliases.iter().filter(|(name, alias)| alias.is_write_index == Some(true) || index.rollover_info.contains_key(*name));
     let only = write_aliases.next().filter(|_| write_aliases.next().is_none()).map(|(name, _)| name.as_str());
-    state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured.filter(|alias| !alias.is_empty())).or(only)
+    state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured_alias(index)).or(only)
 }
 
 /// Returns whether a follower's leader was rolled over. A follower has neither rollover info nor write flags, so this looks for an index
@@ -39,6 +44,9 @@ impl Attempt<'_> {
         let (state, index) = (self.services.cluster.state(), self.index);
         if ROLLOVER_SKIP.get(&index.settings) || OLD_ROLLOVER_SKIP.get(&index.settings) {
             return Readiness::Done("Skipped rollover action".into());
+        }
+        if self.progress.age_origin().is_some() {
+            return Readiness::Done("This index has already been rolled over".into());
         }
         if self.leader().is_some() {
             if !has_successor(&state, index) {
@@ -76,18 +84,31 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn roll_over(&mut self, rollover: &Rollover) -> Result<&'static str> {
-        let (state, index) = (self.services.cluster.state(), self.index);
-        let target = target_of(&state, index).unwrap_or_default();
-        access::require_index(&self.services.access, &self.context, &["indices:admin/rollover"], target)?;
-        let mut request = RolloverRequest { target: target.to_owned(), only_from: Some(index.uuid.clone()), ..RolloverRequest::default() };
+        let state = self.services.cluster.state();
+        let target = target_of(&state, self.index).unwrap_or_default();
+        let mut body = Value::Null;
         if rollover.copy_alias && !state.data_streams.contains_key(target) {
-            let others = index.aliases.iter().filter(|(name, _)| *name != target);
-            let without_writes = |alias: &AliasMetadata| AliasMetadata { is_write_index: None, ..alias.clone() };
-            request.body =
-                json!({"aliases": others.map(|(name, alias)| (name.clone(), without_writes(alias).to_json())).collect::<Map<_, _>>()});
+            body["aliases"] = self.other_aliases(target);
         }
-        let rolled = rollover::execute(self.services, &self.context, request).await?;
-        (self.progress.rolled_over, self.progress.rolled_over_index_name) = (Some(true), Some(rolled.new_index));
+
+        let new_index = self.submit_rollover(target, body).await?;
+        self.progress.rolled_over = Some(true);
+        self.progress.rolled_over_index_name = Some(new_index);
         Ok("Successfully rolled over index")
+    }
+
+    /// Returns the aliases of the index besides `target`, as its successor gets them.
+    pub(super) fn other_aliases(&self, target: &str) -> Value {
+        let others = self.index.aliases.iter().filter(|(name, _)| *name != target);
+        let without_writes = |alias: &AliasMetadata| AliasMetadata { is_write_index: None, ..alias.clone() };
+        Value::Object(others.map(|(name, alias)| (name.clone(), without_writes(alias).to_json())).collect())
+    }
+
+    /// Rolls `target` over if this is still its write index, and returns the name of the new one.
+    pub(super) async fn submit_rollover(&self, target: &str, body: Value) -> Result<String> {
+        access::require_index(&self.services.access, &self.context, &["indices:admin/rollover"], target)?;
+        let only_from = Some(self.index.uuid.clone());
+        let request = RolloverRequest { target: target.to_owned(), only_from, body, ..RolloverRequest::default() };
+        Ok(rollover::execute(self.services, &self.context, request).await?.new_index)
     }
 }

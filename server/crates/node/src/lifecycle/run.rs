@@ -6,6 +6,7 @@ use super::notification::{ERROR_TITLE, Notification};
 use super::plan::{Plan, after_failure, enter, message, plan, since, status, with_status};
 use super::policy::{Action, ActionKind, Policy, State};
 use super::scheduler::delete_grace;
+use super::write_index::{self, Prerequisite};
 use super::{MANAGE, context_of, shrink, submit};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -104,6 +105,11 @@ impl Turn<'_> {
                 *timeout = timeout.saturating_add(delete_grace(self.runner.services));
             }
         }
+        let state = self.runner.services.cluster.state();
+        if let Some(progress) = write_index::restarted(&state, self.index, &policy, &managed.progress, clock::wall_millis()) {
+            return self.record(progress).await;
+        }
+
         let requested = managed.change.as_ref().map(|change| Policy::parse(&change.policy.definition)).transpose()?;
         let wanted = managed.change.as_ref().and_then(|change| change.state.as_deref());
         match plan(&policy, requested.as_ref().map(|policy| (policy, wanted)), &managed.progress, clock::wall_millis()) {
@@ -111,7 +117,7 @@ impl Turn<'_> {
             Plan::BackOff(wait) => Ok(Next::Wait(Some(wait))),
             Plan::Record(progress) => self.record(progress).await,
             Plan::ChangePolicy(progress) => self.advance(progress, Effect::ChangesPolicy).await,
-            Plan::Attempt(action) => self.attempt(action).await,
+            Plan::Attempt(action) => self.attempt(&policy, action).await,
             Plan::Transition(state) => self.transition(state).await,
         }
     }
@@ -154,17 +160,23 @@ impl Turn<'_> {
         Ok(Next::Wait(Some(due_in.unwrap_or(Duration::MAX))))
     }
 
-    async fn attempt(&mut self, action: &Action) -> Result<Next> {
+    /// Returns for how much longer an action waits, if it is a deletion by a policy that the index has only just got.
+    fn grace_left(&self, action: &Action) -> Option<Duration> {
+        let (ActionKind::Delete, Some(current)) = (&action.kind, &self.managed.progress.action) else { return None };
+        // The start of the action also counts, because it outlasts a change of the cluster manager.
+        let managed_for = clock::now().saturating_duration_since(self.rest.managed_since);
+        let left = delete_grace(self.runner.services).saturating_sub(managed_for.max(since(current.start_time, clock::wall_millis())));
+        if left.is_zero() { None } else { Some(left) }
+    }
+
+    /// Records that an attempt begins to change something. Fails if the policy was removed meanwhile, or if this node is no longer the
+    /// cluster manager and has not noticed.
+    async fn record_start(&mut self, progress: &Progress) -> Result<Next> {
+        self.record(with_status(progress, StepStatus::Starting, progress.info.clone())).await
+    }
+
+    async fn attempt(&mut self, policy: &Policy, action: &Action) -> Result<Next> {
         let (runner, index, managed) = (self.runner, self.index, self.managed);
-        if let (ActionKind::Delete, Some(current)) = (&action.kind, &managed.progress.action) {
-            // The start of the action also counts, because it outlasts a change of the cluster manager.
-            let managed_for = clock::now().saturating_duration_since(self.rest.managed_since);
-            let left = delete_grace(runner.services).saturating_sub(managed_for.max(since(current.start_time, clock::wall_millis())));
-            if !left.is_zero() {
-                let text = format!("Pending deletion; remove or change the policy to keep the index [index={}]", index.name);
-                return self.wait(&managed.progress, message(&text), Some(left)).await;
-            }
-        }
         let (context, progress) = (context_of(managed.user.as_ref()), managed.progress.clone());
         let mut attempt = Attempt {
             services: runner.services,
@@ -176,13 +188,25 @@ impl Turn<'_> {
             force_merges: &runner.force_merges,
             permit: None,
         };
-        let outcome = match attempt.readiness().await {
-            Ok(Readiness::Ready) => {
-                // Fails if the policy was removed meanwhile, or if this node is no longer the cluster manager and has not noticed.
-                self.record(with_status(&attempt.progress, StepStatus::Starting, attempt.progress.info.clone())).await?;
-                attempt.perform().await
+        let outcome = match attempt.prerequisite(policy, managed) {
+            Some(Prerequisite::Wait(text)) => Ok(attempt.waiting(text)),
+            Some(Prerequisite::Rollover(target)) => {
+                self.record_start(&attempt.progress).await?;
+                attempt.roll_over_first(&target).await
             }
-            other => other,
+            None => {
+                if let Some(left) = self.grace_left(action) {
+                    let text = format!("Pending deletion; remove or change the policy to keep the index [index={}]", index.name);
+                    return self.wait(&managed.progress, message(&text), Some(left)).await;
+                }
+                match attempt.readiness().await {
+                    Ok(Readiness::Ready) => {
+                        self.record_start(&attempt.progress).await?;
+                        attempt.perform().await
+                    }
+                    other => other,
+                }
+            }
         };
         let (index, progress) = (&index.name, &attempt.progress);
         match outcome {
