@@ -56,6 +56,7 @@ scenarios:
       - {do: POST /guard-follower/_close, on: follower, status: 403, error: {type: cluster_block_exception}}
       - {do: POST /guard-follower/_open, on: follower, status: 403, error: {type: cluster_block_exception}}
       - {do: POST /guard-follower/_forcemerge, on: follower, status: 403, error: {type: cluster_block_exception}}
+      - {do: 'POST /guard-follower/_forcemerge?only_expunge_deletes=true', on: follower, status: 200, match: {_shards.failed: 0}}
       - {do: PUT /guard-follower, on: follower, status: 403, error: {type: cluster_block_exception}}
       - {do: PUT /guard-follower/_settings, on: follower, body: {index.blocks.write: true}, status: 403, error: {type: cluster_block_exception}}
       - {do: POST /_aliases, on: follower, body: {actions: [{add: {index: guard-follower, alias: guard-alias}}]}, status: 403, error: {type: cluster_block_exception}}

@@ -2,6 +2,7 @@
 
 use super::{Clusters, GROUP, LIMIT};
 use serde_json::json;
+use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 fn deleted_documents(node: &TestNode) -> u64 {
@@ -33,4 +34,21 @@ fn a_force_merge_at_either_address_runs_in_both_regions_or_says_that_it_has_not(
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
     let answer = east.must(200, "POST", "/orders/_forcemerge", None);
     assert!(answer["_shards"]["failed"] == 1 && answer.to_string().contains("the standby [west] has not merged"), "{answer}");
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_copy_whose_node_is_away_fails_the_merge_that_erases() {
+    let mut cluster = TestCluster::start(crate::NODE, "erasure", 3);
+    cluster.any().must(200, "PUT", "/orders", Some(&json!({"settings": {"number_of_replicas": 2}})));
+    cluster.wait_for_green();
+    let manager = cluster.manager();
+    let merge = "/orders/_forcemerge?only_expunge_deletes=true";
+    assert_eq!(cluster.nodes[manager].must(200, "POST", merge, None)["_shards"]["failed"], 0);
+
+    cluster.nodes[(manager + 1) % 3].kill();
+    cluster.wait_for_nodes(2);
+
+    let shards = cluster.nodes[manager].must(200, "POST", merge, None)["_shards"].take();
+    assert!(shards["failed"] == 1 && shards.to_string().contains("repeat the merge"), "{shards}");
 }

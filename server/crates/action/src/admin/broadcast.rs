@@ -10,7 +10,7 @@ use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ShardRouting};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardRouting};
 
 /// How long the force merge of a copy on another node is awaited. It is the limit of OpenSearch's lifecycle action.
 pub const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
@@ -35,6 +35,13 @@ pub enum BroadcastAction {
     },
 }
 
+impl BroadcastAction {
+    /// Whether it is the merge that drops the bytes of deleted documents.
+    fn erases(self) -> bool {
+        matches!(self, Self::ForceMerge { max_segments: Some(tandem_shard::ONLY_DELETES), .. })
+    }
+}
+
 /// Runs `order` on every copy of the matching indices. The returned header counts copies.
 ///
 /// # Errors
@@ -46,7 +53,14 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     // OpenSearch treats a force merge as a change to the index, so blocks apply.
     if matches!(order, BroadcastAction::ForceMerge { .. }) {
         resolve::refuse_read_only(&state)?;
-        found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
+        for index in &found {
+            let mut blocks = state.metadata_blocks(index);
+            // A follower must be able to drop the bytes of what it has deleted. A standby merges when its leader does.
+            if order.erases() && !state.is_standby_member(&index.name) {
+                blocks.retain(|block| block.id != REPLICATION_BLOCK);
+            }
+            resolve::refuse_blocked(&index.name, blocks)?;
+        }
     }
     Ok(run_unchecked(services, context, &state, &found, order).await)
 }
@@ -137,8 +151,40 @@ async fn send_to_shard(
         header.successful = header.successful.saturating_sub(1);
         header.failures.push(failure);
     }
+    if order.erases() && !only_primaries {
+        header.failures.extend(unmerged_copies(state, &services.cluster.state(), index, number));
+        let failed = u32::try_from(header.failures.len()).unwrap_or(u32::MAX);
+        header.total = header.total.max(header.successful.saturating_add(failed));
+    }
     header.failed = u32::try_from(header.failures.len()).unwrap_or(u32::MAX);
     header
+}
+
+/// Returns a failure for each copy that a merge, which began in `before`, has passed over and that may keep the segments of before: one that
+/// was being recovered or moved meanwhile, or whose node is away. Pure.
+fn unmerged_copies(before: &ClusterState, now: &ClusterState, index: &IndexMetadata, number: u32) -> Vec<ShardFailure> {
+    let failure = |node: Option<&NodeId>, reason: &str| ShardFailure {
+        shard: number,
+        index: index.name.clone(),
+        node: node.map(NodeId::to_string),
+        reason: Box::new(Error::ShardNotReady { reason: format!("{reason}, so it may keep deleted documents; repeat the merge") }),
+    };
+    let known = before.copies(&index.uuid, number);
+    let was_merged = |copy: &ShardRouting| {
+        // A primary is awaited.
+        known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id)
+            || (copy.primary && !copy.is_target() && known.iter().any(|old| old.primary && !old.is_started() && !old.is_target()))
+    };
+
+    let mut failures = Vec::new();
+    for copy in now.copies(&index.uuid, number).iter().filter(|copy| !was_merged(copy)) {
+        if copy.is_assigned() {
+            failures.push(failure(copy.node.as_ref(), "the copy was being recovered or moved"));
+        } else if copy.unassigned.as_ref().is_some_and(|unassigned| unassigned.last_node.is_some()) {
+            failures.push(failure(None, "the node of a copy is away"));
+        }
+    }
+    failures
 }
 
 /// Refreshes a shard with a replica or relocation target that had not started in `before`. One that is in sync starts with no further
