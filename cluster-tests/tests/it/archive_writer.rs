@@ -172,6 +172,9 @@ fn follow_administration(bug: &str) {
     node.must(200, "POST", "/_snapshot/r/_cleanup", None);
     node.must(400, "DELETE", "/_snapshot/r", None);
     node.must(200, "DELETE", "/orders", None);
+    eventually(LIMIT, "the deleted index is purged", || {
+        node.must(200, "GET", "/_plugins/_replication/_deleted", None)["deleted"] == json!([])
+    });
     let marks = folder.caught_up(&node);
     let catalogue = folder.replay(&marks).0;
     let operations: i64 = catalogue.shards().map(|(.., position)| position.seq_no.0 + 1).sum();
@@ -275,7 +278,7 @@ fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_las
     let events = node.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None)["events"].take();
     let of = |name: &str| events.as_array().unwrap().iter().rfind(|event| event["name"] == name).unwrap();
     assert_eq!((&of("orders")["documents"], &of("orders")["before_millis"]), (&json!(900), &json!(whole)));
-    assert_eq!(["brief", "quiet", "unlucky"].map(|name| of(name)["may_lack_writes"] == true), [false, false, true]);
+    assert_eq!(["brief", "quiet", "unlucky"].map(|name| of(name)["may_lack_writes"] == true), [false, false, false]);
 
     write(&node, "orders", 0..10);
     node.stop_in_order();

@@ -21,7 +21,7 @@ fn a_snapshot_is_taken_restored_and_deleted() {
     at(&node, "snapshot restore backups one --prefix old-").ends_with(0).says(&["1 index restored: old-a"]);
     node.must(200, "GET", "/old-a/_doc/1", None);
     node.must(200, "POST", "/old-a/_close", None);
-    at(&node, "snapshot restore backups one --rename (.+) old-$1").ends_with(4).says(&["discarded first: old-a"]);
+    at(&node, "snapshot restore backups one --rename (.+) old-$1").ends_with(4).says(&["once its restore is whole: old-a"]);
     at(&node, "snapshot restore backups one --rename (.+) old-$1 --yes").ends_with(0);
 
     let nowhere = json!({"settings": {"index.routing.allocation.require._name": "absent"}});

@@ -263,3 +263,25 @@ fn a_refused_time_names_the_last_whole_one_and_a_snapshot_says_that_it_is_not_en
     let refused = at(&node, "archive restore r --at latest --indices * --prefix old- --dry-run").ends_with(1);
     refused.says(&["[small] cannot be restored", "the last time that can be restored whole is [20"]);
 }
+
+#[test]
+fn an_id_that_was_written_again_after_a_rollover_is_skipped() {
+    let store = Store::folder();
+    let node = node_with_repository(&store, "rolled");
+    let put = |id: &str| node.must(201, "PUT", &format!("/books/_doc/{id}"), Some(&json!({})));
+    start_archive(&node);
+    node.must(200, "PUT", "/books-000001", Some(&json!({"aliases": {"books": {"is_write_index": true}}})));
+    for id in ["once", "twice", "again"] {
+        put(id);
+    }
+    node.must(200, "POST", "/books/_rollover", None);
+    put("twice");
+    archived(&node);
+
+    assert_eq!(delete_all(&node, "books"), 4);
+    put("again");
+
+    assert_eq!(restore(&node, &json!({"indices": "books-*"})), [3, 1]);
+    assert_eq!(count(&node, "books"), 4);
+    node.must(404, "GET", "/books-000001/_doc/again", None);
+}

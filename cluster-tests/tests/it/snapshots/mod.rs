@@ -12,6 +12,7 @@ mod evidence;
 mod faults;
 mod followers;
 mod hung;
+mod kept;
 mod policies;
 mod privacy;
 mod restore_order;

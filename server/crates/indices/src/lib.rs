@@ -62,6 +62,7 @@ pub struct IndicesService {
     pace: recovery::pace::RecoveryThrottle,
     /// Keeps those recoveries from filling the disk.
     room: Arc<recovery::room::DiskRoom>,
+    set_aside: recovery::set_aside::SetAsideStores,
     sizes: disk_usage::ShardSizes,
     /// Throttles the reading of documents for digests.
     digest_throttle: Throttle,
@@ -158,6 +159,7 @@ impl IndicesService {
             slots: Mutex::default(),
             changes: watch::channel(0).0,
             touched: Mutex::default(),
+            set_aside: Default::default(),
             pinned: history::files::pinned_commits(),
             searchers: history::digests::pinned_searchers(),
             deltas: history::deltas::pinned_deltas(),

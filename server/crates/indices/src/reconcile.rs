@@ -160,6 +160,9 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
         let mut before: Option<Arc<ClusterState>> = None;
         let (mut looked, mut seen) = (clock::now(), None);
         let mut deleted = BTreeSet::new();
+        if let Err(error) = indices.find_set_aside().await {
+            log::warn!(%error, "the data that restores have replaced was not found");
+        }
         loop {
             let state = states.borrow_and_update().clone();
             let present = Some((state.version, *changes.borrow_and_update(), indices.events().failures()));
@@ -184,6 +187,7 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
                 copies::reconcile(&indices, &state, &scope);
             }
             deleted.retain(|uuid| !remove_deleted(&indices, uuid));
+            indices.remove_replaced(&state);
             before = Some(state);
             indices.deltas.expire();
             indices.pinned.expire();
@@ -281,7 +285,10 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
         };
         slot.busy = true;
         slot.leaving = matches!(step, Step::Close | Step::Fail);
-        let gone = cluster.index_by_uuid(&key.0).is_none() || (wanted.is_none() && has_moved(cluster, &key, &slot.allocation_id));
+        let replaced = cluster.snapshots.replaced.get(&key.0);
+        let replaced_copy = replaced.and_then(|replaced| replaced.copy_on(&indices.cluster.local_node().id, key.1)).cloned();
+        let is_unwanted = wanted.is_none() && replaced_copy.is_none() && has_moved(cluster, &key, &slot.allocation_id);
+        let gone = cluster.index_by_uuid(&key.0).is_none() || is_unwanted;
         let job = Job {
             indices: Arc::clone(indices),
             key,
@@ -290,6 +297,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
             session: slot.session,
             cancelled: slot.cancelled.clone(),
             gone,
+            replaced_copy,
         };
         indices.tasks.spawn("shard-step", job.run(step));
     }
@@ -351,6 +359,8 @@ struct Job {
     session: SessionId,
     cancelled: CancellationToken,
     gone: bool,
+    /// This node's copy of the closed index that a restore is replacing. Its store must outlast the step.
+    replaced_copy: Option<AllocationId>,
 }
 
 impl Job {
@@ -411,6 +421,12 @@ impl Job {
 
     async fn open(&self) -> Result<()> {
         let Some(desired) = &self.desired else { return Ok(()) };
+        // A move is not cancelled, or it could still happen under the next step.
+        match &self.replaced_copy {
+            Some(copy) => self.indices.set_aside(&self.key, copy).await?,
+            None => self.indices.take_back(&self.key, &desired.allocation_id).await?,
+        }
+
         let shard = tokio::select! {
             biased;
             () = self.cancelled.cancelled() => return Ok(()),

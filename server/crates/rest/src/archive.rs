@@ -6,6 +6,7 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use std::time::Duration;
+use tandem_action::snapshots::restore::PreparedRestore;
 use tandem_api::archive::{
     ArchiveBasesJson, ArchiveFlushedJson, ArchiveGapJson, ArchiveLackJson, ArchiveLastCheckJson, ArchiveStartedJson, ArchiveStatusJson,
 };
@@ -15,7 +16,6 @@ use tandem_archive::write;
 use tandem_common::env::clock;
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
-use tandem_state::IndexState;
 use tandem_state::archive::{Check, KeyText};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 
@@ -102,10 +102,12 @@ pub(crate) async fn before_close(app: &App, call: &mut Call, names: &IndexNames)
     write::flush::before_close(&app.services, &mut call.context, &indices).await;
 }
 
-/// The same for the closed indices, which the restore of a snapshot may replace. Usually the archive has all of them already.
-pub(crate) async fn before_snapshot_restore(app: &App, call: &mut Call) {
-    let closed: Vec<_> = app.services.cluster.state().indices.values().filter(|index| index.state == IndexState::Close).cloned().collect();
-    write::flush::before_close(&app.services, &mut call.context, &closed).await;
+/// The same for the closed indices that the restore of a snapshot replaces. Usually the archive has all of them already.
+pub(crate) async fn before_snapshot_restore(app: &App, call: &mut Call, restore: &mut PreparedRestore) {
+    let replaced = restore.replaced(&app.services.cluster.state());
+    if !write::flush::before_close(&app.services, &mut call.context, &replaced).await {
+        restore.keep_for_archive(&app.services.cluster.state(), &replaced);
+    }
 }
 
 /// Returns an expression for whatever has these names, also if it is closed or hidden.

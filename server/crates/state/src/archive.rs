@@ -1,10 +1,11 @@
 //! What the cluster state keeps of the archive: its settings, its key and its timeline. How far it has come is only in its repository,
 //! so that an interval costs no change of the state. `docs/internals/archive.md` has the design.
 
-use crate::ClusterState;
+use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Error, IndexUuid, Result};
 
@@ -129,8 +130,19 @@ impl ClusterState {
         self.archive.config.as_ref().filter(|config| config.is_on && self.followed_standby_group().is_none())
     }
 
+    /// Whether an index is deleted, and kept until the archive has its last writes.
+    pub fn is_kept_for_archive(&self, index: &IndexUuid) -> bool {
+        self.retired.get(index).is_some_and(|retired| retired.awaits_archive)
+    }
+
+    /// Iterates over the indices that are [kept for the archive](Self::is_kept_for_archive).
+    pub fn kept_for_archive(&self) -> impl Iterator<Item = &Arc<IndexMetadata>> {
+        let kept = self.retired.iter().filter(|(_, retired)| retired.awaits_archive);
+        kept.filter_map(|(uuid, _)| self.index_by_uuid(uuid))
+    }
+
     pub(crate) fn is_kept_open_for_archive(&self, index: &IndexUuid) -> bool {
-        self.archive.kept_open.contains(index) && self.written_archive().is_some()
+        (self.archive.kept_open.contains(index) || self.is_kept_for_archive(index)) && self.written_archive().is_some()
     }
 }
 

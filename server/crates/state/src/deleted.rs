@@ -86,6 +86,18 @@ impl ClusterState {
         Some(at_millis.saturating_add(i64::try_from(KEEP_DELETED.get(self)?.as_millis()).ok()?))
     }
 
+    /// The same for a deleted index. One that the archive still lacks stays for as long as the archive would have kept it.
+    pub fn expiry_of_index(&self, retired: &Retired) -> Option<i64> {
+        let expiry = self.expiry_of(retired.at_millis)?;
+        match self.written_archive() {
+            Some(archive) if retired.awaits_archive => {
+                let retention_millis = i64::try_from(archive.retention.as_millis()).ok()?;
+                Some(expiry.max(retired.at_millis.saturating_add(retention_millis)))
+            }
+            _ => Some(expiry),
+        }
+    }
+
     /// Returns the deleted indices that may be purged without a person, oldest first, each with the time of its deletion. What may be
     /// the source of an unfinished copy is not among them.
     pub fn purgeable_indices(&self) -> Vec<(i64, &IndexUuid)> {

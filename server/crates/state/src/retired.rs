@@ -36,6 +36,9 @@ pub struct Retired {
     /// Present if an online reindex has put another index in its place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switch: Option<crate::alter::SwitchRecord>,
+    /// Whether it was deleted here, and is kept only until the archive has its last writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_archive: bool,
 }
 
 impl Retired {

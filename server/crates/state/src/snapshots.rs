@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tandem_common::settings::parse_bool;
-use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
+use tandem_common::{AllocationId, Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
 
 /// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
 pub const RESTORED_HISTORY_PREFIX: &str = "restored-";
@@ -26,6 +26,9 @@ pub struct Snapshots {
     pub running: BTreeMap<String, Arc<RunningSnapshot>>,
     /// The restores in progress, by id.
     pub restores: BTreeMap<String, Restore>,
+    /// The closed indices that those are replacing. Each has the UUID of its replacement.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub replaced: BTreeMap<IndexUuid, Arc<ReplacedIndex>>,
     /// The deletions in progress, by id.
     pub deletions: BTreeMap<String, Deletion>,
     /// The latest snapshots that failed as a whole, oldest first. Their repository has no trace of them.
@@ -218,6 +221,33 @@ pub struct Restore {
     pub snapshot: String,
     /// The restored indices, each with its number of shards.
     pub indices: BTreeMap<IndexUuid, u32>,
+}
+
+/// A closed index whose nodes keep its stores until the restore over it is whole. It comes back if the restore fails.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ReplacedIndex {
+    /// Its metadata.
+    pub index: Arc<crate::IndexMetadata>,
+    /// Its copies, each unassigned from the node that has its store.
+    pub routing: crate::IndexRouting,
+    /// Whether its stores were open for its followers.
+    pub was_kept_open: bool,
+}
+
+impl ReplacedIndex {
+    /// Returns the in-sync copy of a shard that a node has.
+    pub fn copy_on(&self, node: &NodeId, shard: u32) -> Option<&AllocationId> {
+        let copies = self.routing.shards.get(shard as usize)?;
+        let copy = copies.iter().find(|copy| {
+            copy.unassigned.as_ref().is_some_and(|why| why.last_node.as_ref() == Some(node)) && self.is_in_sync(shard, copy)
+        })?;
+        copy.allocation_id.as_ref()
+    }
+
+    fn is_in_sync(&self, shard: u32, copy: &crate::ShardRouting) -> bool {
+        let metadata = self.index.shards.get(shard as usize);
+        metadata.zip(copy.allocation_id.as_ref()).is_some_and(|(metadata, id)| metadata.in_sync.contains(id))
+    }
 }
 
 /// A deletion in progress.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::ids::random_text_id;
 use tandem_common::settings::catalogue::{INDEX_UUID, RESTORE_CHECKS_TARGETS, USERS_MAY_RESTORE, warnings};
-use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, blocking};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, blocking, feature_level};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_repository::layout::{IndexRecord, Manifest};
@@ -68,12 +68,18 @@ pub struct RestoreInfo {
     pub failed_shards: u32,
 }
 
-/// Starts a restore. Returns its outcome if the request waits for it, or if there is nothing to wait for.
+/// A restore that is checked and has changed nothing yet.
+pub struct PreparedRestore {
+    command: StartRestore,
+    wait_for_completion: bool,
+}
+
+/// Reads the snapshot and checks the request.
 ///
 /// # Errors
 /// `snapshot_restore_exception`; no such repository or index; a bad name or setting; `security_exception`.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: RestoreRequest) -> Result<Option<RestoreInfo>> {
+pub async fn prepare(services: &Services, context: &Context, request: RestoreRequest) -> Result<PreparedRestore> {
     check_user(services, context, &request)?;
     let state = services.cluster.read_index(context).await?;
     resolve::refuse_read_only(&state)?;
@@ -129,29 +135,57 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     };
     let lifted = restrictions::lifted(services, context, compared, WARNED_NAMES_MAX).await?;
     context.warnings.extend(lifted);
-    let shards = indices.iter().map(IndexMetadata::number_of_shards).sum();
-    let restore = StartRestore {
+    let command = StartRestore {
         id: plan.id.clone(),
         repository: request.repository.clone(),
         snapshot: request.snapshot.clone(),
         snapshot_uuid: manifest.header.uuid.clone(),
         indices,
         keep_aliases: !request.include_aliases,
+        unarchived: BTreeSet::new(),
         global_state,
         archive: None,
         key: key.map(|key| key.text()),
     };
     targets.values().for_each(|selected| context.audit.add_subject("source_index", &selected.name));
-    submit(services, context, SnapshotCommand::StartRestore(restore)).await?;
-    super::audit_restore(services, context, &plan.id);
-    if !request.wait_for_completion && shards > 0 {
-        return Ok(None);
+    Ok(PreparedRestore { command, wait_for_completion: request.wait_for_completion })
+}
+
+impl PreparedRestore {
+    /// Returns the closed indices that it replaces.
+    pub fn replaced(&self, state: &ClusterState) -> Vec<Arc<IndexMetadata>> {
+        let present = self.command.indices.iter().filter_map(|index| state.indices.get(&index.name));
+        present.filter(|index| index.state == IndexState::Close).cloned().collect()
     }
-    let failed_shards = completion(services, context, &plan.id).await?.failed_shards;
-    if failed_shards > 0 {
-        context.audit.mark_failed();
+
+    /// Has these closed indices kept for the archive, which lacks their last writes.
+    pub fn keep_for_archive(&mut self, state: &ClusterState, indices: &[Arc<IndexMetadata>]) {
+        if state.feature_level >= feature_level::DELETIONS_AWAIT_ARCHIVE {
+            self.command.unarchived.extend(indices.iter().map(|index| index.uuid.clone()));
+        }
     }
-    Ok(Some(RestoreInfo { indices: targets.into_keys().collect(), shards, failed_shards }))
+
+    /// Starts the restore. Returns its outcome if the request waits for it, or if there is nothing to wait for.
+    ///
+    /// # Errors
+    /// `snapshot_restore_exception`; a name is taken.
+    #[tandem_common::boxed]
+    pub async fn start(self, services: &Services, context: &Context) -> Result<Option<RestoreInfo>> {
+        let id = self.command.id.clone();
+        let indices = self.command.indices.iter().map(|index| index.name.clone()).collect();
+        let shards = self.command.indices.iter().map(IndexMetadata::number_of_shards).sum();
+        submit(services, context, SnapshotCommand::StartRestore(self.command)).await?;
+        super::audit_restore(services, context, &id);
+        if !self.wait_for_completion && shards > 0 {
+            return Ok(None);
+        }
+
+        let failed_shards = completion(services, context, &id).await?.failed_shards;
+        if failed_shards > 0 {
+            context.audit.mark_failed();
+        }
+        Ok(Some(RestoreInfo { indices, shards, failed_shards }))
+    }
 }
 
 /// The global state holds settings and pipelines that affect all users, so restoring it requires unlimited permissions.

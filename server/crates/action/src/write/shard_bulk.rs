@@ -26,7 +26,7 @@ use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHA
 use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, budget, log, planted, units};
 use tandem_query::SourceFilter;
 use tandem_shard::{Attempt, Condition, IndexShard, WriteKind, WriteOperation, WriteOutcome};
-use tandem_state::{ClusterState, IndexMetadata, resolve};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, resolve};
 
 /// The documents of one shard.
 #[derive(Clone)]
@@ -202,15 +202,25 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
 }
 
 /// Holds a write until all shards of its index are restored from the archive. If one of them fails for good, the index has to be deleted,
-/// and an acknowledged write would go with it.
+/// and an acknowledged write would go with it. The same holds for a snapshot over a closed index, which comes back after a failure.
 async fn wait_until_restored(cluster: &ClusterService, context: &Context, bulk: &ShardBulk) -> Result<()> {
-    if !bulk.index.awaits_archive() {
+    if !matches!(bulk.index.origin, IndexOrigin::Snapshot(_)) {
         return Ok(());
     }
-    let restored = cluster.wait_for(context, |state| (!state.still_awaits_archive(&bulk.index)).then_some(())).await;
-    restored.ok_or_else(|| Error::UnavailableShards {
-        reason: format!("[{}][{}] primary shard is not active: the index is not restored yet", bulk.index.name, bulk.shard),
-    })
+
+    let uuid = &bulk.index.uuid;
+    let is_open_afterwards = |state: &ClusterState| {
+        if state.still_awaits_archive(&bulk.index) || state.snapshots.replaced.contains_key(uuid) {
+            return None;
+        }
+        Some(state.index_by_uuid(uuid).is_none_or(|index| index.state == IndexState::Open))
+    };
+    match cluster.wait_for(context, is_open_afterwards).await {
+        Some(true) => Ok(()),
+        _ => Err(Error::UnavailableShards {
+            reason: format!("[{}][{}] primary shard is not active: the index is not restored yet", bulk.index.name, bulk.shard),
+        }),
+    }
 }
 
 /// Fails if there are fewer in-sync copies than `index.write.min_in_sync_copies`. Checked before sequencing and again before acknowledging,

@@ -14,6 +14,9 @@ use tandem_state::streams::DataStream;
 /// Deletions of documents with at most this many milliseconds between them are one event.
 pub(crate) const SAME_EVENT_MILLIS: i64 = 10_000;
 
+/// The end of the name under which a catalogue has a deleted index. No index can have such a name.
+const DELETED_SUFFIX: &str = "#deleted";
+
 /// The cluster at one mark. `indices`, `positions` and `logs` have the same keys.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Catalogue {
@@ -129,6 +132,9 @@ pub struct StoredBase {
     pub checkpoint: SeqNo,
     /// The size of its files.
     pub bytes: u64,
+    /// How many deleted documents its files still hold, if that is known. From feature level 14 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_documents: Option<u64>,
 }
 
 /// The entries of a map that have changed. `None` removes one.
@@ -184,6 +190,32 @@ impl Catalogue {
         mark.events.iter().for_each(|event| event.add_to(&mut self.events));
     }
 
+    /// Returns the name under which a catalogue has a deleted index, until the archive has its last writes.
+    pub fn deleted_name(name: &str) -> String {
+        format!("{name}{DELETED_SUFFIX}")
+    }
+
+    /// Returns the name that an index of a catalogue had before its deletion; `None` if it is not deleted.
+    pub fn name_before_deletion(index: &IndexMetadata) -> Option<&str> {
+        index.name.strip_suffix(DELETED_SUFFIX)
+    }
+
+    /// Whether clients could name an index of a catalogue: it is neither deleted nor being filled by an alter.
+    pub fn is_visible(index: &IndexMetadata) -> bool {
+        !index.is_staged() && Self::name_before_deletion(index).is_none()
+    }
+
+    /// Iterates over the [visible](Self::is_visible) indices.
+    pub fn visible_indices(&self) -> impl Iterator<Item = &Arc<IndexMetadata>> {
+        self.indices.values().filter(|index| Self::is_visible(index))
+    }
+
+    /// Iterates over the deleted indices of which it has all.
+    pub fn finished_deletions(&self) -> impl Iterator<Item = &IndexUuid> {
+        let deleted = self.indices.values().filter(|index| Self::name_before_deletion(index).is_some());
+        deleted.map(|index| &index.uuid).filter(|uuid| self.positions.get(*uuid).is_some_and(|position| position.closed.is_some()))
+    }
+
     /// Whether it lacks no index.
     pub fn is_whole(&self) -> bool {
         self.positions.values().all(|position| position.lacks.is_none())
@@ -199,9 +231,21 @@ impl Catalogue {
 }
 
 impl Event {
-    /// Whether `events` say that this index, deleted after the mark `before`, may have acknowledged writes that the mark lacks.
+    /// Whether `events` say that this index, deleted after the mark `before`, may have acknowledged writes that the archive lacks.
     pub fn may_lack_writes(events: &[Event], index: &IndexUuid, before: MarkId) -> bool {
-        events.iter().any(|event| event.before == before && matches!(&event.kind, EventKind::MayLackWrites { uuid } if uuid == index))
+        let warning = EventKind::MayLackWrites { uuid: index.clone(), is_resolved: false };
+        events.iter().any(|event| event.before == before && event.kind == warning) && Self::final_mark(events, index, before).is_none()
+    }
+
+    /// Returns the later mark that has all of an index which was deleted after the mark `before`.
+    pub fn final_mark(events: &[Event], index: &IndexUuid, before: MarkId) -> Option<MarkId> {
+        let is_deletion = |event: &Event| matches!(&event.kind, EventKind::IndexDeleted { uuid, .. } if uuid == index);
+        let deletion = events.iter().position(|event| event.before == before && is_deletion(event))?;
+
+        // An index that was brought back from its nodes can be deleted a second time.
+        let mut later = events[deletion + 1..].iter().take_while(|event| !is_deletion(event));
+        let resolution = EventKind::MayLackWrites { uuid: index.clone(), is_resolved: true };
+        later.find(|event| event.kind == resolution).map(|event| event.before)
     }
 
     /// Appends it to earlier events, or joins it with the deletion of documents that it continues.

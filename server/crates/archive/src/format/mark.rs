@@ -166,6 +166,10 @@ pub enum EventKind {
     MayLackWrites {
         /// Its UUID.
         uuid: IndexUuid,
+        /// Set in a later event, when the mark before that one has all of the index as a [deleted](super::Catalogue::deleted_name) one. It
+        /// is no kind of its own, because a standby of 0.13 must be able to read the mark.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_resolved: bool,
     },
     /// A definition was deleted. A data stream has the kind `data_stream`.
     DefinitionDeleted {

@@ -40,5 +40,5 @@ fn has_news(then: &Catalogue, now: &Catalogue) -> bool {
         });
         before == after
     };
-    !now.indices.keys().all(is_same) || now.definitions != then.definitions || now.secrets != then.secrets
+    !now.visible_indices().all(|index| is_same(&index.uuid)) || now.definitions != then.definitions || now.secrets != then.secrets
 }

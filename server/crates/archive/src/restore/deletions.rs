@@ -44,7 +44,7 @@ fn gone_since(state: &ClusterState, timeline: &str, catalogue: &Catalogue) -> Ve
     // The indices of a standby have other UUIDs than those of its leader.
     let is_writer = config.timeline.as_ref().is_some_and(|current| current.cluster_uuid == state.cluster_uuid);
     let is_here = |index: &IndexMetadata| state.indices.get(&index.name).is_some_and(|here| !is_writer || here.uuid == index.uuid);
-    let indices = catalogue.indices.values().filter(|index| !is_here(index) && !index.is_staged());
+    let indices = catalogue.visible_indices().filter(|index| !is_here(index));
     let mut gone: Vec<_> = indices.map(|index| index_deleted(index)).collect();
     if is_writer {
         gone.extend(recorded(catalogue, state));

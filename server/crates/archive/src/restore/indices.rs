@@ -2,7 +2,7 @@
 
 use super::selection::Selection;
 use super::{At, last_whole, point_of};
-use crate::format::{Event, Lack, MarkId};
+use crate::format::{Catalogue, Event, Lack, MarkId};
 use crate::read::refusal;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -120,12 +120,40 @@ impl Selection<'_> {
         }
     }
 
+    /// Returns the mark that has all of an index which was deleted after the mark `before`. For any other index, that is `before`.
+    async fn with_last_writes(&mut self, uuid: &IndexUuid, before: MarkId) -> Result<MarkId> {
+        let Some(last) = Event::final_mark(&self.events, uuid, before) else {
+            if self.state.is_kept_for_archive(uuid) && Event::may_lack_writes(&self.events, uuid, before) {
+                let name = &self.state.retired[uuid].index;
+                return Err(refusal(format!(
+                    "the last writes of [{name}] are not archived yet. Try again later, or bring it back from its nodes, which keep it as a \
+                     deleted index until then"
+                )));
+            }
+            return Ok(before);
+        };
+
+        let then = self.catalogue(before).await?;
+        let finished = self.catalogue(last).await?;
+        let has_all = match (then.positions.get(uuid), finished.positions.get(uuid)) {
+            (Some(then), Some(finished)) => then.lacks.is_none() && then.shards == finished.shards,
+            _ => false,
+        };
+        Ok(if has_all { before } else { last })
+    }
+
     /// Plans one index. The inner error says why the mark lacks it.
     #[tandem_common::boxed]
     async fn index(&mut self, id: &str, name: String, uuid: &IndexUuid, asked: MarkId) -> Result<Result<Restored, String>> {
-        let (request, then) = (self.request, self.catalogue(asked).await?);
+        let request = self.request;
+        let asked = self.with_last_writes(uuid, asked).await?;
+        let then = self.catalogue(asked).await?;
         let Some((archived, position)) = then.indices.get(uuid).zip(then.positions.get(uuid)) else {
             return Ok(Err("it was not in the archive yet".to_owned()));
+        };
+        let archived = &match Catalogue::name_before_deletion(archived) {
+            Some(name) => Arc::new(IndexMetadata { name: name.to_owned(), ..IndexMetadata::clone(archived) }),
+            None => Arc::clone(archived),
         };
         if Event::may_lack_writes(&self.events, uuid, asked) {
             let (name, time) = (&archived.name, iso_time(asked.at_millis));

@@ -152,7 +152,7 @@ fn requested(catalogue: &Catalogue, request: &RestoreRequest) -> Result<BTreeSet
     if request.indices.is_empty() && !request.is_whole() {
         return Ok(BTreeSet::new());
     }
-    let names: Vec<&String> = catalogue.indices.values().filter(|index| !index.is_staged()).map(|index| &index.name).collect();
+    let names: Vec<&String> = catalogue.visible_indices().map(|index| &index.name).collect();
     let options = IndicesOptions { allow_no_indices: request.is_whole(), ..IndicesOptions::default() };
     let wanted = request.indices.iter().flat_map(|name| expand_aliases(catalogue, name)).collect();
     let selected = select(&names, &IndexNames { names: wanted, options })?;

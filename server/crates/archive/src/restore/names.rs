@@ -54,8 +54,7 @@ impl Selection<'_> {
             return self.resolve_deleted().await;
         }
         let catalogue = self.catalogue(self.mark).await?;
-        let uuids: BTreeMap<&String, &IndexUuid> =
-            catalogue.indices.values().filter(|index| !index.is_staged()).map(|index| (&index.name, &index.uuid)).collect();
+        let uuids: BTreeMap<&String, &IndexUuid> = catalogue.visible_indices().map(|index| (&index.name, &index.uuid)).collect();
         let options = IndicesOptions { allow_no_indices: self.request.is_whole(), ..IndicesOptions::default() };
         let names = self.request.indices.iter().flat_map(|name| expand_aliases(&catalogue, name)).collect();
         let selected = match select(&Vec::from_iter(uuids.keys().copied()), &IndexNames { names, options }) {
@@ -65,11 +64,7 @@ impl Selection<'_> {
         let request = self.request;
         let expression = IndexExpression::new(&request.indices);
         let mut unselected = Vec::new();
-        for index in catalogue
-            .indices
-            .values()
-            .filter(|index| !index.is_staged() && selected.binary_search_by(|one| one.name.cmp(&index.name)).is_err())
-        {
+        for index in catalogue.visible_indices().filter(|index| selected.binary_search_by(|one| one.name.cmp(&index.name)).is_err()) {
             let aliases: Vec<String> = index.aliases.keys().cloned().collect();
             let is_reached = expression.included.iter().any(|part| matched_name(part, &index.name, &aliases).is_some());
             if is_reached && !expression.excludes(&index.name, &aliases) {
@@ -100,7 +95,7 @@ impl Selection<'_> {
         for mut choice in choices {
             if let Some(mark) = choice.whole_at {
                 let catalogue = self.catalogue(mark).await?;
-                for index in catalogue.indices.values().filter(|index| !index.is_staged()) {
+                for index in catalogue.visible_indices() {
                     let aliases: Vec<String> = index.aliases.keys().cloned().collect();
                     if matched_name(&choice.name, &index.name, &aliases).is_some() && !expression.excludes(&index.name, &aliases) {
                         choice.indices.entry(index.name.clone()).or_insert_with(|| (index.uuid.clone(), mark));
@@ -124,9 +119,9 @@ impl Selection<'_> {
 /// Replaces a name, pattern or exclusion that matches only aliases with their indices.
 pub(super) fn expand_aliases(catalogue: &Catalogue, name: &str) -> Vec<String> {
     let (sign, part) = name.strip_prefix('-').map_or(("", name), |part| ("-", part));
-    let members = catalogue.indices.values().filter(|index| index.aliases.keys().any(|alias| pattern::matches(part, alias)));
+    let members = catalogue.visible_indices().filter(|index| index.aliases.keys().any(|alias| pattern::matches(part, alias)));
     let expanded: Vec<String> = members.map(|index| format!("{sign}{}", index.name)).collect();
-    if expanded.is_empty() || catalogue.indices.values().any(|index| matched_name(part, &index.name, &[]).is_some()) {
+    if expanded.is_empty() || catalogue.visible_indices().any(|index| matched_name(part, &index.name, &[]).is_some()) {
         return vec![name.to_owned()];
     }
     expanded

@@ -11,6 +11,7 @@ use crate::read::coverage::{Coverage, Patience};
 use crate::read::logs::whole_shards;
 use crate::read::refusal;
 use crate::read::verify::{Depth, broken_bases, verify_logs};
+use crate::write::flush;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -143,6 +144,10 @@ async fn await_coverage(services: &CcrServices, context: &Context, request: &Res
         At::Time(millis) => (Some(millis), Patience::Full),
         At::Now | At::BeforeDeletion => (None, Patience::Full),
     };
+    if request.at == At::BeforeDeletion && services.cluster.state().kept_for_archive().next().is_some() {
+        // The last writes of a deleted index take more than one mark. The plan finds out whether they have arrived.
+        flush::now(services).await;
+    }
     Coverage::await_time(services, context, &request.repository, request.timeline.as_deref(), at_millis, patience).await
 }
 
@@ -278,6 +283,7 @@ fn command(
         snapshot_uuid: point.mark.to_string(),
         indices: restored.into_iter().map(|one| one.index).collect(),
         keep_aliases: false,
+        unarchived: BTreeSet::new(),
         global_state: None,
         key: None,
         archive: Some(Box::new(FromArchive {

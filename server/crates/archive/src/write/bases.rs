@@ -2,7 +2,7 @@
 
 use super::consistent_point::View;
 use super::draft::NewBase;
-use super::requests::{BaseOrder, Place, StoreBase};
+use super::requests::{BaseOrder, Place, Seen, StoreBase};
 use super::{Job, call};
 use crate::format::keys::{self, HOUR_MILLIS};
 use crate::format::{Base, Catalogue, ShardLog, ShardPosition, StoredBase};
@@ -96,6 +96,19 @@ impl Bases {
         }
     }
 
+    /// Whether a base is under way for a shard that `catalogue` has at its base. Such a catalogue needs nothing that was begun before it,
+    /// so if it became the floor, the removal would take the files of the new base.
+    pub(super) fn renews_unchanged_shard(&self, catalogue: &Catalogue) -> bool {
+        if self.running.is_empty() && self.stored.is_empty() {
+            return false;
+        }
+        catalogue.shards().any(|(uuid, shard, log, position)| {
+            let key = (uuid.clone(), shard);
+            let is_under_way = self.running.contains_key(&key) || self.stored.get(&key).is_some_and(|base| base.replaces == *log);
+            is_under_way && log.base.checkpoint().is_some() && replayed(log, position) == 0
+        })
+    }
+
     pub(super) fn running(&self) -> usize {
         self.running.len()
     }
@@ -111,8 +124,8 @@ pub(super) fn replayed(log: &ShardLog, position: ShardPosition) -> u64 {
     log.base.checkpoint().map_or(0, |checkpoint| u64::try_from(position.seq_no.0 - checkpoint.0).unwrap_or(0))
 }
 
-/// Returns the shards that need a new base, first those that have none. A shard that is at its base is never among them, which
-/// retention relies on. Pure.
+/// Returns the shards that need a new base, first those that have none. A shard that is at its base is among them only after a merge
+/// that has dropped deleted documents; see [`Bases::renews_unchanged_shard`]. Pure.
 pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &'a ShardLog, ShardPosition)> {
     let total: u64 = catalogue.shards().map(|(_, _, log, position)| replayed(log, position)).sum();
     let retention = view.state.archive.config.as_ref().map_or(Duration::MAX, |config| config.retention);
@@ -122,11 +135,23 @@ pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &
         let is_long = total > REPLAY_MAX && operations >= REPLAY_OF_SHARD_MIN.max(bytes / BYTES_PER_OPERATION);
         let age_max = Duration::from_millis((bytes >> 30).clamp(AGE_HOURS.0, AGE_HOURS.1) * HOUR_MILLIS as u64).min(retention);
         let is_old = view.at_millis.saturating_sub(log.since_millis) >= age_max.as_millis() as i64;
-        let is_closed = || catalogue.indices.get(uuid).is_some_and(|index| !view.state.is_replicable(index));
-        if log.base.checkpoint().is_none() || (operations > 0 && (is_long || is_old || is_closed())) {
-            due.push(((uuid.clone(), shard), log, position));
+        let index = catalogue.indices.get(uuid);
+        let is_closed = index.is_some_and(|index| !view.state.is_replicable(index));
+        let is_deleted = index.is_some_and(|index| Catalogue::name_before_deletion(index).is_some());
+        let key = (uuid.clone(), shard);
+        let has_changed = operations > 0 && (is_long || is_old || is_closed);
+        let has_erased = is_old && !is_closed && holds_erased_documents(log, view.seen.get(&key).map(|(_, seen)| seen));
+        if log.base.checkpoint().is_none() || (!is_deleted && (has_changed || has_erased)) {
+            due.push((key, log, position));
         }
     }
     due.sort_by_key(|(_, log, _)| (log.base.checkpoint().is_some(), log.since));
     due
+}
+
+/// Whether a base may hold deleted documents that a merge has since dropped from its shard. Pure.
+fn holds_erased_documents(log: &ShardLog, seen: Option<&Seen>) -> bool {
+    let Some(base) = log.base.files() else { return false };
+    let Some(live) = seen.and_then(|seen| seen.deleted_documents) else { return false };
+    base.deleted_documents.is_none_or(|stored| live < stored)
 }

@@ -52,6 +52,8 @@ pub(super) struct News {
     pub(super) events: Vec<(EventKind, Option<MarkId>)>,
     /// The reason for a gap, if there turns out to be one.
     pub(super) obstacle: String,
+    /// Whether the mark may become the floor, as far as the bases under way are concerned.
+    pub(super) may_be_floor: bool,
     /// A random number for the key.
     pub(super) tag: u32,
 }
@@ -109,13 +111,13 @@ impl Chain {
 
     /// Returns the next mark, with its catalogue.
     pub(super) fn next(&self, confirmed: &Confirmed, config: &ArchiveConfig, news: News) -> (Mark, Catalogue) {
-        let News { mut catalogue, packs, mut events, obstacle, tag } = news;
+        let News { mut catalogue, packs, mut events, obstacle, may_be_floor, tag } = news;
         let (number, at_millis) = (number_after(self.newest), self.time_for(confirmed.view.at_millis));
         let since = |millis: i64| Duration::from_millis(u64::try_from(at_millis.saturating_sub(millis)).unwrap_or(0));
         let mut id = MarkId { number, at_millis, tag, is_full: false };
         let is_due =
             |full: MarkId| full.hour() != id.hour() || number >= full.number + FULL_EVERY || since(full.at_millis) >= config.retention / 2;
-        let is_first_whole = catalogue.floors.is_empty() && catalogue.is_whole();
+        let is_first_whole = may_be_floor && catalogue.floors.is_empty() && catalogue.is_whole();
         id.is_full = !self.has_written || is_first_whole || self.indexer.is_full() || self.newest_full.is_none_or(is_due);
         let is_late = self.has_missed(&confirmed.view, &catalogue, config.interval);
         let gap = is_late.then_some(Gap { from_millis: self.held_until_millis, reason: obstacle });
@@ -123,6 +125,9 @@ impl Chain {
         let events: Vec<Event> =
             events.into_iter().filter_map(|(kind, before)| Some(Event { before: before.or(self.newest)?, at_millis, kind })).collect();
         let floor = raise_floor(&mut catalogue, id, self.floor, config);
+        if !may_be_floor {
+            catalogue.floors.retain(|candidate| *candidate != id);
+        }
         let (changes, earlier_events) = if id.is_full {
             (catalogue.changes_from(&Catalogue::default()), self.catalogue.events.clone())
         } else {

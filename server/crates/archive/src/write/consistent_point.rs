@@ -41,7 +41,9 @@ impl View {
     /// Whether the state and every primary are as in `other`.
     pub(super) fn is_same_as(&self, other: &View) -> bool {
         let is_same = |key: &ShardKey, seen: &Seen| {
-            other.seen.get(key).is_some_and(|(_, other)| Seen { continues: seen.continues, ..other.clone() } == *seen)
+            other.seen.get(key).is_some_and(|(_, other)| {
+                Seen { continues: seen.continues, deleted_documents: seen.deleted_documents, ..other.clone() } == *seen
+            })
         };
         let has_same_shards = self.seen.len() == other.seen.len() && self.seen.iter().all(|(key, (_, seen))| is_same(key, seen));
         Arc::ptr_eq(&self.state, &other.state) && has_same_shards
@@ -51,6 +53,11 @@ impl View {
 /// Iterates over the indices that the archive takes.
 pub(crate) fn archived(state: &ClusterState) -> impl Iterator<Item = &Arc<IndexMetadata>> {
     state.indices.values().filter(|index| !index.is_branch() && !state.is_retired(index))
+}
+
+/// The same, with the deleted indices whose last writes it still takes.
+pub(super) fn archived_or_deleted(state: &ClusterState) -> impl Iterator<Item = &Arc<IndexMetadata>> {
+    archived(state).chain(state.kept_for_archive())
 }
 
 /// Reads the checkpoints and holds nothing. That is enough to see that nothing has changed, and which nodes answer.
@@ -165,7 +172,7 @@ async fn ask_nodes(
 /// Groups the shards with open stores by the node of their primary, each with its position in the archive. Pure.
 fn primaries(state: &ClusterState, catalogue: &Catalogue) -> BTreeMap<NodeId, Vec<(ShardKey, ShardPosition)>> {
     let mut by_node = BTreeMap::<NodeId, Vec<_>>::new();
-    for index in archived(state) {
+    for index in archived_or_deleted(state) {
         let position = catalogue.positions.get(&index.uuid);
         for shard in (0..index.number_of_shards()).filter(|shard| state.needs_open_stores(index, *shard)) {
             let Some(node) = state.primary_node(&index.uuid, shard) else { continue };

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_common::{IndexUuid, NodeId, SeqNo, planted};
 use tandem_indices::ShardKey;
 use tandem_shard::Fork;
-use tandem_state::{IndexMetadata, IndexOrigin};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin};
 
 /// A shard whose translog is whole needs no base, unless it has more operations than this.
 const WHOLE_LOG_MAX: i64 = 100_000;
@@ -55,10 +55,26 @@ impl<'a> Draft<'a> {
     pub(super) fn new(before: &'a Catalogue, previous: Option<MarkId>, view: &'a View) -> Self {
         let mut draft = Self { before, view, previous, indices: BTreeMap::new() };
         for index in archived(&view.state) {
-            let shards = (0..index.number_of_shards()).filter_map(|shard| draft.shard(index, shard)).collect();
-            draft.indices.insert(index.uuid.clone(), (index, shards));
+            draft.add(index);
         }
         draft
+    }
+
+    /// Adds the deleted indices that are kept for the archive. One that the `present` state has purged since the view is left out.
+    pub(super) fn with_deleted(mut self, present: &ClusterState) -> Self {
+        // The first mark of a timeline has no events, and a restore finds a deleted index by the event of its deletion.
+        if self.previous.is_none() {
+            return self;
+        }
+        for index in self.view.state.kept_for_archive().filter(|index| present.is_kept_for_archive(&index.uuid)) {
+            self.add(index);
+        }
+        self
+    }
+
+    fn add(&mut self, index: &'a Arc<IndexMetadata>) {
+        let shards = (0..index.number_of_shards()).filter_map(|shard| self.shard(index, shard)).collect();
+        self.indices.insert(index.uuid.clone(), (index, shards));
     }
 
     fn shard(&self, index: &IndexMetadata, number: u32) -> Option<Shard> {
@@ -164,7 +180,7 @@ impl<'a> Draft<'a> {
         for (uuid, (index, shards)) in &self.indices {
             catalogue.positions.insert(uuid.clone(), Arc::new(self.position(index, shards)));
             catalogue.logs.insert(uuid.clone(), Arc::new(shards.iter().map(|shard| shard.log.clone()).collect()));
-            catalogue.indices.insert(uuid.clone(), Arc::clone(index));
+            catalogue.indices.insert(uuid.clone(), as_catalogued(state, index));
         }
         catalogue
     }
@@ -177,8 +193,9 @@ impl<'a> Draft<'a> {
         let reason = (0u32..).zip(shards).find_map(|(number, shard)| Some(format!("shard [{number}] {}", shard.fault()?)));
         let whole_at =
             self.before.positions.get(&index.uuid).and_then(|was| was.lacks.as_ref().map_or(self.previous, |lack| lack.whole_at));
-        // A closed index ends at its bases, so that it keeps no pack from expiring.
-        let is_final = |shard: &Shard| shard.is_settled && shard.log.base.checkpoint() == Some(shard.position.seq_no);
+        // A closed index ends at its bases, so that it keeps no pack from expiring. A deleted one expires with its packs.
+        let is_deleted = self.view.state.is_kept_for_archive(&index.uuid);
+        let is_final = |shard: &Shard| shard.is_settled && (is_deleted || shard.log.base.checkpoint() == Some(shard.position.seq_no));
         let is_closed = reason.is_none() && !self.view.state.is_replicable(index) && shards.iter().all(is_final);
         Position {
             shards: shards.iter().map(|shard| shard.position).collect(),
@@ -196,6 +213,13 @@ impl Shard {
             Some(target) => (target != self.position.seq_no).then_some("has operations that are not in the archive yet"),
         }
     }
+}
+
+/// Returns an index as a catalogue has it. A deleted one has the name and the aliases that its restore needs.
+fn as_catalogued(state: &ClusterState, index: &Arc<IndexMetadata>) -> Arc<IndexMetadata> {
+    let Some(deleted) = state.retired.get(&index.uuid) else { return Arc::clone(index) };
+    let name = Catalogue::deleted_name(&deleted.index);
+    Arc::new(IndexMetadata { name, aliases: deleted.aliases.clone(), ..IndexMetadata::clone(index) })
 }
 
 /// Returns the part of a provisional log, which ends at `position`, that a promoted primary shares and can continue.

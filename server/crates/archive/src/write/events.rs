@@ -59,7 +59,7 @@ impl Deletes {
         let mut events: Vec<_> = recorded(before, state).into_iter().map(|kind| (kind, None)).collect();
         for (uuid, counts) in count(packs) {
             // The first operations of an index that is new in the archive may be much older than the previous mark.
-            let Some(index) = before.indices.get(uuid).filter(|index| !index.is_staged()) else { continue };
+            let Some(index) = before.indices.get(uuid).filter(|index| Catalogue::is_visible(index)) else { continue };
             if counts.is_mass_deletion() && !explained.contains(uuid) {
                 let (began, earlier) = lead(self.steps.get(uuid).map(Vec::as_slice).unwrap_or_default(), previous.at_millis);
                 events.push((documents_deleted(index, counts.deletes + earlier, None), began));
@@ -108,8 +108,8 @@ impl Deletes {
 pub(crate) fn recorded(before: &Catalogue, state: &ClusterState) -> Vec<EventKind> {
     let mut events = Vec::new();
     for record in state.by_query.records.iter().filter(|record| record.sequence > before.by_query_sequence) {
-        let index = before.indices.get(&record.index).or_else(|| state.index_by_uuid(&record.index));
-        let Some(index) = index.filter(|index| !index.is_branch()) else { continue };
+        let index = before.indices.get(&record.index).or_else(|| state.live_index(&record.index));
+        let Some(index) = index.filter(|index| !index.is_branch() && Catalogue::name_before_deletion(index).is_none()) else { continue };
         let documents = if let ByQueryStage::Ended(documents) = record.report.stage { Some(documents) } else { None };
         let by_query = ByQueryEvent {
             task: record.report.task.clone(),
@@ -129,7 +129,8 @@ fn documents_deleted(index: &IndexMetadata, count: u64, by_query: Option<ByQuery
 }
 
 pub(crate) fn index_deleted(index: &IndexMetadata) -> EventKind {
-    EventKind::IndexDeleted { name: index.name.clone(), uuid: index.uuid.clone(), aliases: index.aliases.keys().cloned().collect() }
+    let name = Catalogue::name_before_deletion(index).unwrap_or(&index.name).to_owned();
+    EventKind::IndexDeleted { name, uuid: index.uuid.clone(), aliases: index.aliases.keys().cloned().collect() }
 }
 
 /// Follows the deletes back from a time, until they pause. Returns the mark since which they most outnumber the writes, and their number.
@@ -166,12 +167,21 @@ pub(super) fn of_indices(before: &Catalogue, now: &Catalogue, secured: &Secured)
     // The switch of an online reindex is no deletion, nor is the end of its staged index.
     let staged = before.indices.values().filter(|index| index.is_staged());
     let switched: BTreeSet<&String> = staged.filter_map(|index| Some(&now.indices.get(&index.uuid)?.name)).collect();
-    let gone = before.indices.values().filter(|index| !now.indices.contains_key(&index.uuid));
-    for index in gone.filter(|index| !index.is_staged() && !switched.contains(&index.name)) {
+    let is_deleted = |index: &IndexMetadata| Catalogue::name_before_deletion(index).is_some();
+    let is_gone = |index: &IndexMetadata| now.indices.get(&index.uuid).is_none_or(|index| is_deleted(index));
+    let gone = before.visible_indices().filter(|index| is_gone(index) && !switched.contains(&index.name));
+    // An index that has come and gone between two marks appears only as a deleted one.
+    let unseen = now.indices.values().filter(|index| is_deleted(index) && !before.indices.contains_key(&index.uuid));
+    for index in gone.chain(unseen) {
         events.push(index_deleted(index));
-        if before.positions.get(&index.uuid).is_none_or(|position| secured.get(&index.uuid) != Some(&position.shards)) {
-            events.push(EventKind::MayLackWrites { uuid: index.uuid.clone() });
+        let archived = before.positions.get(&index.uuid).map(|position| &position.shards);
+        let has_later_writes = now.positions.get(&index.uuid).is_some_and(|position| Some(&position.shards) != archived);
+        if archived.is_none() || secured.get(&index.uuid) != archived || has_later_writes {
+            events.push(EventKind::MayLackWrites { uuid: index.uuid.clone(), is_resolved: false });
         }
+    }
+    for uuid in before.finished_deletions().filter(|uuid| !now.indices.contains_key(*uuid)) {
+        events.push(EventKind::MayLackWrites { uuid: uuid.clone(), is_resolved: true });
     }
     for name in before.streams.keys().filter(|name| !now.streams.contains_key(*name)) {
         events.push(EventKind::DefinitionDeleted { kind: "data_stream".to_owned(), name: name.clone() });

@@ -1,6 +1,6 @@
 //! The analysis files of a mark, which the cluster manager reads from its configuration folder.
 
-use super::consistent_point::archived;
+use super::consistent_point::archived_or_deleted;
 use crate::format::Catalogue;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,13 +16,13 @@ const TOTAL_BYTES_MAX: u64 = 16 << 20;
 
 /// Returns the paths that the archived indices and the templates need.
 pub(super) fn paths(state: &ClusterState) -> BTreeSet<String> {
-    archived(state).map(|index| &*index.settings).chain(state.template_settings()).flat_map(required_paths).collect()
+    archived_or_deleted(state).map(|index| &*index.settings).chain(state.template_settings()).flat_map(required_paths).collect()
 }
 
 /// Reads the files, except those that cannot be read or do not fit. Blocking.
 pub(super) fn read(state: &ClusterState) -> BTreeMap<String, Arc<str>> {
     // Word lists go first, so that no large dictionary displaces them.
-    let mut files = read_files(state.analysis_files_named(archived(state).map(|index| &*index.settings)));
+    let mut files = read_files(state.analysis_files_named(archived_or_deleted(state).map(|index| &*index.settings)));
     if state.feature_level < feature_level::ARCHIVED_FILES {
         return files;
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::Request;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, IndexUuid, Result, log};
+use tandem_common::{Context, Error, IndexUuid, Result, feature_level, log};
 use tandem_following::CcrServices;
 use tandem_state::IndexMetadata;
 use tokio::sync::watch;
@@ -22,6 +22,7 @@ const BRIEF_LIMIT: Duration = Duration::from_secs(3);
 /// How long a request waits for a restore point to be taken.
 const POINT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a deletion lets the writer work through queued points. Then they become a gap, which is better than writes lost for good.
+/// From feature level 14 on, the index is kept instead.
 const QUEUE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The least time from one round to one that was asked for. It is the shortest interval.
 const SPACING: Duration = Duration::from_millis(100);
@@ -102,11 +103,12 @@ tandem_action::requests! {
     }
     /// Archives these indices, which are about to be deleted, unless the writer is in trouble.
     Secure(indices: BTreeSet<IndexUuid>) -> (), "Archive/Secure" => "Archive/Secured" {
-        within(BRIEF_LIMIT, secure(services, &indices, QueuedPoints::Skip)).await
+        let is_kept = services.cluster.state().feature_level >= feature_level::DELETIONS_AWAIT_ARCHIVE;
+        within(BRIEF_LIMIT, secure(services, &indices, if is_kept { QueuedPoints::Write } else { QueuedPoints::Skip })).await
     }
     /// The same for indices that stay, and may take writes again before they are deleted.
     FlushIndices(indices: BTreeSet<IndexUuid>) -> (), "Archive/FlushIndices" => "Archive/Flushed" {
-        flush_indices(services, &indices, QueuedPoints::Skip).await
+        flush_indices(services, &indices).await
     }
 }
 
@@ -146,24 +148,23 @@ pub async fn before_deletion(services: &CcrServices, context: &mut Context, indi
     before_change(services, context, indices, Secure).await;
 }
 
-/// The same before these indices are closed, or replaced by the restore of a snapshot.
+/// The same before these indices are closed, or replaced by the restore of a snapshot. Returns whether the archive has all of them.
 #[tandem_common::boxed]
-pub async fn before_close(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) {
-    before_change(services, context, indices, FlushIndices).await;
+pub async fn before_close(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) -> bool {
+    before_change(services, context, indices, FlushIndices).await
 }
 
-/// Archives what the new index of an alter has acknowledged. Its switch can wait, so no queued restore point is given up for it. Only the
-/// cluster manager may call this.
+/// Archives what the new index of an alter has acknowledged. Only the cluster manager may call this.
 ///
 /// # Errors
 /// The archive does not have all of the index yet.
 #[tandem_common::boxed]
 pub async fn before_switch(services: &CcrServices, index: &IndexUuid) -> Result<()> {
-    flush_indices(services, &BTreeSet::from([index.clone()]), QueuedPoints::Write).await
+    flush_indices(services, &BTreeSet::from([index.clone()])).await
 }
 
-async fn flush_indices(services: &CcrServices, indices: &BTreeSet<IndexUuid>, queued: QueuedPoints) -> Result<()> {
-    let outcome = within(BRIEF_LIMIT, secure(services, indices, queued)).await;
+async fn flush_indices(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result<()> {
+    let outcome = within(BRIEF_LIMIT, secure(services, indices, QueuedPoints::Write)).await;
     services.memory::<Rounds>().forget_secured(indices);
     outcome
 }
@@ -173,15 +174,19 @@ async fn before_change<R: Request<Services = CcrServices>>(
     context: &mut Context,
     indices: &[Arc<IndexMetadata>],
     request: fn(BTreeSet<IndexUuid>) -> R,
-) {
+) -> bool {
     if indices.is_empty() || services.cluster.state().written_archive().is_none() {
-        return;
+        return true;
     }
-    let (began, uuids) = (clock::now(), indices.iter().map(|index| index.uuid.clone()).collect());
-    if let Err(error) = ask_manager(services, request(uuids), BRIEF_LIMIT).await {
-        log::warn!(index = indices[0].name, indices = indices.len(), %error, "the archive may lack the last writes of an index");
+
+    let began = clock::now();
+    let uuids = indices.iter().map(|index| index.uuid.clone()).collect();
+    let outcome = ask_manager(services, request(uuids), BRIEF_LIMIT).await;
+    if let Err(error) = &outcome {
+        log::warn!(index = indices[0].name, indices = indices.len(), %error, "the archive does not have the last writes of an index yet");
     }
     context.deadline += clock::now().saturating_duration_since(began);
+    outcome.is_ok()
 }
 
 async fn ask_manager<R: Request<Services = CcrServices>>(services: &CcrServices, request: R, limit: Duration) -> Result<R::Response> {

@@ -7,8 +7,9 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, log, planted};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, feature_level, log, planted};
 use tandem_following::CcrServices;
+use tandem_index::searcher::ShardSearcher;
 use tandem_indices::ShardKey;
 use tandem_repository::Progress;
 use tandem_shard::{CheckpointHold, HOLD_MAX, HistoryState, IndexShard, LoggedOperation};
@@ -54,6 +55,7 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
             has_whole_log: history.lowest_retained <= SeqNo(0) && history.lineage.forks.is_empty(),
             is_settled: is_closed(&state, key) && checkpoint == history.max_seq_no,
             forks: latest_forks(&history),
+            deleted_documents: deleted_documents(&state, &shard.searcher(), checkpoint),
             history: history.history,
         })
     };
@@ -62,6 +64,14 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
         *services.memory::<Holds>().0.lock() = (id, holds);
     }
     seen
+}
+
+/// Counts the deleted documents in the segments of a searcher, if it shows the shard as of `checkpoint`.
+fn deleted_documents(state: &ClusterState, searcher: &ShardSearcher, checkpoint: SeqNo) -> Option<u64> {
+    if state.feature_level < feature_level::BASES_AFTER_MERGES || searcher.checkpoint != checkpoint {
+        return None;
+    }
+    Some(searcher.searcher.segment_readers().iter().map(|segment| u64::from(segment.num_deleted_docs())).sum())
 }
 
 fn position_of(history: &HistoryState, seq_no: SeqNo) -> ShardPosition {
@@ -164,6 +174,8 @@ pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Resul
         None => None,
     };
     let shard = primary_in(&services, &order.shard, &order.history)?;
+    // It is taken before the commit, so that a merge in between makes the count too high, and never too low.
+    let searcher = shard.searcher();
     let mut commit = shard.acquire_acknowledged_commit(clock::now() + READY_LIMIT).await?;
     // A commit from before a fork does not know of it.
     commit.lineage = shard.history().lineage;
@@ -171,10 +183,12 @@ pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Resul
     if commit.lineage.history != order.history || commit.checkpoint < order.at_least {
         return Err(Error::ShardNotReady { reason: format!("{} has changed since its base was asked for", shard.shard_id()) });
     }
+    let deleted_documents = deleted_documents(&services.cluster.state(), &searcher, commit.checkpoint);
+    drop(searcher);
     let (commit, progress) = (Arc::new(commit), Progress::default());
     let record = store.repository.store_commit(&order.folder, &commit, former.as_ref(), cipher.as_ref(), &progress).await?;
     let bytes = record.files.iter().map(|file| file.length).sum();
-    let base = StoredBase { record: format!("{}record", order.folder), checkpoint: record.checkpoint, bytes };
+    let base = StoredBase { record: format!("{}record", order.folder), checkpoint: record.checkpoint, bytes, deleted_documents };
     store.write(&base.record, record).await?;
     Ok(base)
 }

@@ -70,6 +70,9 @@ pub struct Seen {
     /// The latest forks that have led to its history, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub forks: Vec<SeenFork>,
+    /// How many deleted documents its segments hold; `None` unless it is refreshed up to the checkpoint. From feature level 14 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_documents: Option<u64>,
 }
 
 /// Where the history of a primary has forked from an earlier one.

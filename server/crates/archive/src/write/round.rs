@@ -79,7 +79,7 @@ pub(super) struct Writer {
     /// The nodes that have failed to write their pack for the newest mark.
     failed_nodes: BTreeSet<NodeId>,
     retaining: Option<(Instant, Job<()>)>,
-    /// The closed indices whose stores the last round has waited for.
+    /// The closed and deleted indices for which the last round has left work to the next.
     pub(super) opening: BTreeSet<IndexUuid>,
 }
 
@@ -226,7 +226,7 @@ impl Writer {
 
     async fn is_idle(&mut self, survey: &View) -> Result<bool> {
         let definitions = self.collector.collect(&survey.state).await?;
-        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, survey);
+        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, survey).with_deleted(&survey.state);
         if !draft.wanted().is_empty() {
             return Ok(false);
         }
@@ -244,7 +244,7 @@ impl Writer {
             return Err(Error::IllegalState { reason: "the settings of the archive or the cluster manager have changed".into() });
         }
         let definitions = self.collector.collect(&view.state).await?;
-        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, view);
+        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, view).with_deleted(&present);
         let Written { packs, outcome, problem, failed_nodes } = self.write_packs(draft.wanted(), view.at_millis).await;
         let mut catalogue = draft.finish(&packs, &self.bases.stored);
         definitions.put_into(&mut catalogue);
@@ -255,7 +255,8 @@ impl Writer {
         events.extend(self.deletes.events(&self.chain.catalogue, self.chain.newest, &packs, &view.state));
         let silence = if self.written_at.is_some() { "the repository or a node was slow" } else { "the archive was not running" };
         let obstacle = self.obstacle.clone().unwrap_or_else(|| silence.to_owned());
-        let news = News { catalogue, packs, events, obstacle, tag: rng::next_u64() as u32 };
+        let may_be_floor = !self.bases.renews_unchanged_shard(&catalogue);
+        let news = News { catalogue, packs, events, obstacle, may_be_floor, tag: rng::next_u64() as u32 };
         let (mark, catalogue) = self.chain.next(confirmed, config_of(&present)?, news);
         self.watch.own.extend(mark.id.is_full.then_some(mark.id));
         self.store.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
@@ -316,8 +317,27 @@ impl Writer {
         {
             log::debug!(%error, "the closed indices were not opened for the archive");
         }
+        self.purge_deleted(view).await;
         self.retain(view);
         self.watch.reconcile(&self.services, &self.store, self.chain.floor, self.chain.catalogue.floors.first().copied());
+    }
+
+    /// Purges the deleted indices of which the newest mark has all. The next mark then tells a restore where to find them.
+    async fn purge_deleted(&mut self, view: &View) {
+        let catalogue = &self.chain.catalogue;
+        for index in view.state.kept_for_archive() {
+            let is_lacking = catalogue.positions.get(&index.uuid).is_some_and(|position| position.lacks.is_some());
+            if !is_lacking || is_opening(view, index) {
+                self.opening.insert(index.uuid.clone());
+            }
+        }
+
+        let finished: BTreeSet<IndexUuid> = catalogue.finished_deletions().cloned().collect();
+        if !finished.is_empty()
+            && let Err(error) = commit(&self.services, ArchiveCommand::PurgeDeleted(finished)).await
+        {
+            log::debug!(%error, "deleted indices that the archive has are purged later");
+        }
     }
 
     /// Moves the leases up to the archive. Only a shard that it has caught up with gets a new one: a replica may not have what is further back.

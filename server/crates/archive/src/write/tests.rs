@@ -39,7 +39,16 @@ fn key() -> ShardKey {
 /// A primary that continues the archive, and whose translog is not whole.
 fn at(seq_no: i64) -> Seen {
     let (checkpoint, history) = (ShardPosition { seq_no: SeqNo(seq_no), op_term: TERM }, HistoryId("h".into()));
-    Seen { checkpoint, primary_term: TERM, history, continues: true, has_whole_log: false, is_settled: false, forks: Vec::new() }
+    Seen {
+        checkpoint,
+        primary_term: TERM,
+        history,
+        continues: true,
+        has_whole_log: false,
+        is_settled: false,
+        forks: Vec::new(),
+        deleted_documents: None,
+    }
 }
 
 fn state() -> ClusterState {
@@ -88,7 +97,14 @@ impl Rig {
         let spans = wanted.map(|one| Span { index: one.shard.0, shard: 0, first: one.first, last: one.last, op_term: TERM, deletes: 0 });
         let block = Block { offset: 0, length: 0, sha256: String::new(), spans: spans.collect() };
         let packs = vec![Pack { key: String::new(), blocks: vec![block] }];
-        let news = News { catalogue: draft.finish(&packs, &self.bases), packs, events: Vec::new(), obstacle: "away".into(), tag: 0 };
+        let news = News {
+            catalogue: draft.finish(&packs, &self.bases),
+            packs,
+            events: Vec::new(),
+            obstacle: "away".into(),
+            may_be_floor: true,
+            tag: 0,
+        };
         let config = ArchiveConfig {
             repository: "r".into(),
             is_on: true,
@@ -123,7 +139,7 @@ impl Rig {
     }
 
     fn store_base(&mut self, checkpoint: i64) {
-        let base = Base::Stored(StoredBase { record: "b".into(), checkpoint: SeqNo(checkpoint), bytes: 1 });
+        let base = Base::Stored(StoredBase { record: "b".into(), checkpoint: SeqNo(checkpoint), bytes: 1, deleted_documents: None });
         let log = ShardLog { base, since: self.marks.len() as u64 + 1, ..self.log() };
         self.bases.insert(key(), NewBase { replaces: self.log(), log });
     }

@@ -156,7 +156,7 @@ impl Restore {
         plan.subject.table(&["INDEX", "RESTORED AS"], &rows);
         plan.steps.push(format!("Restore {} from {}/{}.", counted(names.len() as u64, "index"), self.repository, self.snapshot));
         if !closed.is_empty() {
-            plan.warnings.push(format!("The present data of these closed indices is discarded first: {}.", listed(&closed)));
+            plan.warnings.push(format!("These closed indices are replaced, each once its restore is whole: {}.", listed(&closed)));
         }
         if self.global_state {
             plan.warnings.push("The persistent settings, templates, pipelines and scripts of the cluster are replaced.".to_owned());

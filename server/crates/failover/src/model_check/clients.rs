@@ -145,6 +145,7 @@ impl World {
             snapshot_uuid: "snapshot".into(),
             indices: vec![index],
             keep_aliases: true,
+            unarchived: Default::default(),
             global_state: None,
             key: None,
             archive: None,

@@ -19,4 +19,5 @@ pub mod progress;
 pub mod resize;
 pub mod restore;
 pub(crate) mod room;
+pub(crate) mod set_aside;
 pub mod source;

@@ -93,11 +93,16 @@ async fn attempt(
         return IndexShard::create(open, history).await;
     };
     record.lineage.fork(history, record.checkpoint);
+    indices.link_set_aside(&open, commit_files(&record.files)).await?;
     let key = indices.cluster.state().snapshots.restore_keys.get(&source.restore).map(|text| Key::parse(&text.0)).transpose()?;
     let cipher = key.map(|key| key.data_cipher());
     let shard = copy_commit(&repository, record, cipher.as_ref(), open, progress).await?;
     progress.end();
     Ok(shard)
+}
+
+fn commit_files(stored: &[StoredFile]) -> Vec<CommitFile> {
+    stored.iter().map(|file| CommitFile { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect()
 }
 
 /// Copies and verifies the files of a commit, and opens them as a store. Files that the folder of `open` has already are not fetched.
@@ -110,8 +115,7 @@ pub async fn copy_commit(
     progress: &RecoveryProgress,
 ) -> Result<Arc<IndexShard>> {
     let ShardRecord { files: stored, checkpoint, op_term, lineage } = record;
-    let files: Vec<CommitFile> =
-        stored.iter().map(|file| CommitFile { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect();
+    let files = commit_files(&stored);
     let received = IncomingFiles::default();
     let incoming = blocking::run_in(Lane::Stores, {
         let received = received.clone();

@@ -37,6 +37,7 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
         warning: None,
     };
     let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| DeletedJson {
+        expires_at: state.expiry_of_index(retired).map(iso_time),
         index: Some(DeletedIndexJson { aliases: retired.aliases.keys().cloned().collect(), size_in_bytes: *bytes }),
         warning: retired.warning().map(str::to_owned),
         ..head(id.as_str(), "index", &retired.index, retired.at_millis)

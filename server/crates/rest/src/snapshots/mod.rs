@@ -156,8 +156,9 @@ async fn clone_snapshot(app: App, call: Call) -> Result<Response> {
 
 async fn restore_snapshot(app: App, mut call: Call) -> Result<Response> {
     let request = body::restore(&call)?;
-    archive::before_snapshot_restore(&app, &mut call).await;
-    let Some(info) = restore::execute(&app.services, &call.context, request).await? else {
+    let mut restore = restore::prepare(&app.services, &call.context, request).await?;
+    archive::before_snapshot_restore(&app, &mut call, &mut restore).await;
+    let Some(info) = restore.start(&app.services, &call.context).await? else {
         return Response::ok(&json!({"accepted": true}));
     };
     let shards = json!({"total": info.shards, "failed": info.failed_shards, "successful": info.shards.saturating_sub(info.failed_shards)});

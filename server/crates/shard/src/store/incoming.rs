@@ -70,6 +70,26 @@ impl IncomingFiles {
         Ok(fs::sync_folder(path)?)
     }
 
+    /// Links the segment files of the store in `other` that may be among `files` into the folder of a copy, so that they need not be sent.
+    /// One of the wanted length is never written to, so that store stays as it is. Blocking.
+    ///
+    /// # Errors
+    /// An I/O error. A file that cannot be linked is none.
+    pub fn link_from(other: &Path, path: &Path, files: &[CommitFile]) -> Result<()> {
+        let source = index_folder(other);
+        let target = index_folder(path);
+        fs::create_folders(&target)?;
+
+        let lengths: BTreeMap<&str, u64> = files.iter().map(|file| (file.name.as_str(), file.length)).collect();
+        for name in fs::list(&source).unwrap_or_default() {
+            let file = source.join(&name);
+            if name != META && fs::file_len(&file).is_ok_and(|length| lengths.get(name.as_str()) == Some(&length)) {
+                _ = fs::hard_link(&file, &target.join(&name));
+            }
+        }
+        Ok(())
+    }
+
     /// Prepares the folder of a copy for `files`, and returns them in that order. Deletes all other segment files. Blocking.
     ///
     /// # Errors

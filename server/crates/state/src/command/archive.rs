@@ -30,6 +30,8 @@ pub enum ArchiveCommand {
     KeepOpen(BTreeSet<IndexUuid>),
     /// Records the outcome of a check.
     NoteCheck(Check),
+    /// Purges the deleted indices of which the archive now has all. They are kept only from feature level 14 on.
+    PurgeDeleted(BTreeSet<IndexUuid>),
 }
 
 /// The settings to start with. [`ArchiveConfig`] explains them.
@@ -84,6 +86,7 @@ impl ArchiveCommand {
             }
             Self::KeepOpen(indices) => archive.kept_open.clone_from(indices),
             Self::NoteCheck(check) => archive.last_check = Some(check.clone()),
+            Self::PurgeDeleted(indices) => return super::kept_for_archive::purge(state, indices),
         }
         state.archive = Arc::new(archive);
         Ok(())

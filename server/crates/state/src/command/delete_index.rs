@@ -40,6 +40,7 @@ impl DeleteIndex {
             state.retired.remove(uuid);
             state.kept_open.remove(uuid);
             state.pushes.remove(uuid);
+            super::snapshots::replaced::forget(state, uuid);
             super::synchronous::forget_index(state, uuid);
         }
         Ok(())

@@ -37,6 +37,7 @@ impl SetIndexState {
             self.check_closing(state)?;
         }
         let mut opened = Vec::new();
+        let mut closed = Vec::new();
         for index in state.indices.matching_mut(|index| self.uuids.contains(&index.uuid) && index.state != self.state) {
             let index = Arc::make_mut(index);
             index.state = self.state;
@@ -48,6 +49,7 @@ impl SetIndexState {
             index.settings_version += 1;
             if self.state == IndexState::Close {
                 settings.set(VERIFIED_BEFORE_CLOSE.key, "true");
+                closed.push(index.uuid.clone());
                 continue;
             }
             settings.remove(VERIFIED_BEFORE_CLOSE.key);
@@ -65,6 +67,9 @@ impl SetIndexState {
             } else if state.index_by_uuid(uuid).map(Arc::as_ref).is_some_and(is_confirmed) {
                 state.kept_open.insert(uuid.clone());
             }
+        }
+        for uuid in &closed {
+            super::kept_for_archive::keep_open(state, uuid);
         }
         // A replicated closed index restarts the relocations that were cancelled above.
         let changed = if state.replicates_closed_indices() { &self.uuids } else { &opened };

@@ -25,6 +25,7 @@ pub mod groups;
 mod identity;
 mod index_state;
 pub mod ingest;
+mod kept_for_archive;
 pub mod known_remotes;
 pub mod lead;
 mod leader_metadata;
@@ -335,7 +336,11 @@ impl Command {
         let definitions = standby::definitions_before(state, self);
         let removals = standby::alias_removals(state, self);
         let notes = standby::notes_of(state, self);
+        let unarchived = kept_for_archive::deleted_by(state, self);
         fence_guard::guarded(self, state, |state| rehearsals::dispatch_beside_branches(self, state, facts))?;
+        for deleted in unarchived {
+            deleted.keep(state, facts)?;
+        }
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
         }

@@ -144,7 +144,8 @@ pub(super) fn retire(
     let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
     // A staged index is only a copy of another.
     let expires = crate::alter::is_staged(&index);
-    let retired = Retired { index, group, reason, at_millis, leader, expires, aliases, awaits: Vec::new(), switch: None };
+    let retired =
+        Retired { index, group, reason, at_millis, leader, expires, aliases, awaits: Vec::new(), switch: None, awaits_archive: false };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())
 }

@@ -166,6 +166,7 @@ fn forget_origin(state: &mut ClusterState, uuid: &IndexUuid) {
     let Some(index) = name.and_then(|name| state.indices.get_mut(&name)) else { return };
     let origin = std::mem::replace(&mut Arc::make_mut(index).origin, IndexOrigin::Empty);
     if let IndexOrigin::Snapshot(source) = origin {
+        super::snapshots::replaced::forget(state, uuid);
         super::snapshots::release_whole_index(state, &source.restore, uuid);
     }
 }

@@ -5,6 +5,7 @@
 
 mod candidates;
 mod deletion;
+mod elsewhere;
 mod shard;
 
 pub(crate) use shard::HANDLERS;
@@ -18,10 +19,13 @@ use crate::read::refusal;
 use crate::read::timelines::{Period, Survey, own_timeline};
 use crate::scratch::detached;
 use deletion::IndexDeletion;
+use elsewhere::LaterWrites;
 use serde::{Deserialize, Serialize};
 use shard::RestoreDocuments;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::admin::broadcast::{self, BroadcastAction};
 use tandem_action::ask::ask;
 use tandem_common::env::clock;
 use tandem_common::units::iso_time;
@@ -29,7 +33,7 @@ use tandem_common::{Action, Context, Error, HistoryId, IndexUuid, NodeId, Result
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::by_query::{ByQueryStage, ByQueryTask};
-use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names, resolve};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
 
 const ACTION: Action = Action("internal:archive/restore_documents");
 const WRITE: &str = "indices:data/write/index";
@@ -123,9 +127,11 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
         let (end_millis, after) = deletion.catalogue_after(&periods).await?;
         to_millis = to_millis.max(end_millis);
         warnings.extend(deletion::other_requests(&listed, deletion, end_millis));
-        warnings.extend(rewritten_elsewhere(&state, index));
+        let siblings = elsewhere::siblings(&state, index);
+        warnings.extend(rewritten_elsewhere(&state, index, &siblings, request));
+        let later = later_writes(services, context, &periods, deletion, &siblings).await?;
         for order in shard_orders(request, &periods, index, deletion, &after).await? {
-            orders.push((undone.len(), ShardOrder { may_add_fields, ..order }));
+            orders.push((undone.len(), ShardOrder { may_add_fields, elsewhere: later.clone(), ..order }));
         }
         undone.push(deletion);
     }
@@ -198,17 +204,54 @@ fn check(state: &ClusterState, index: &IndexMetadata, deletion: &IndexDeletion) 
     Ok(())
 }
 
-/// Returns a warning if a deleted id may have been written again in another index or shard, where the restore does not look.
-fn rewritten_elsewhere(state: &ClusterState, index: &IndexMetadata) -> Option<String> {
+/// Returns a warning if a deleted id may have been written again where the restore, or its dry run, does not look.
+fn rewritten_elsewhere(
+    state: &ClusterState,
+    index: &IndexMetadata,
+    siblings: &[Arc<IndexMetadata>],
+    request: &DocumentsRequest,
+) -> Option<String> {
     let name = &index.name;
-    let stream = state.data_stream_of(name).map(|(stream, _)| stream);
-    let writes_elsewhere = |target: &&String| index_names::write_index(state, target).is_ok_and(|written| written.uuid != index.uuid);
-    let place = match stream.into_iter().chain(index.aliases.keys()).find(writes_elsewhere) {
-        Some(target) => format!("[{name}] is not the write index of [{target}]: an id that was written since to another index"),
-        None if index.mapping.routing_required() => format!("[{name}] requires routing: an id that was written since to another shard"),
-        None => return None,
-    };
-    Some(format!("{place} is not skipped, and then exists twice"))
+    if !siblings.is_empty() && state.feature_level < feature_level::IDS_REWRITTEN_ELSEWHERE {
+        return Some(format!(
+            "[{name}] is not a write index: an id that was written since to another index is not skipped, and then exists twice"
+        ));
+    }
+    if index.mapping.routing_required() {
+        return Some(format!(
+            "[{name}] requires routing: an id that was written since to another shard is not skipped, and then exists twice"
+        ));
+    }
+    if !siblings.is_empty() && request.is_dry_run {
+        return Some(format!(
+            "[{name}] is not a write index: the ids that were written since to another index are counted, but will be skipped"
+        ));
+    }
+    None
+}
+
+/// Returns the writes to `siblings` since the restore point of a deletion, and makes them searchable.
+#[tandem_common::boxed]
+async fn later_writes(
+    services: &CcrServices,
+    context: &Context,
+    periods: &[Period],
+    deletion: &IndexDeletion,
+    siblings: &[Arc<IndexMetadata>],
+) -> Result<Vec<LaterWrites>> {
+    let state = services.cluster.state();
+    let Some(newest) = periods.last() else { return Ok(Vec::new()) };
+    if siblings.is_empty() || state.feature_level < feature_level::IDS_REWRITTEN_ELSEWHERE {
+        return Ok(Vec::new());
+    }
+
+    let (_, before) = periods[deletion.period].store.open(deletion.before).await?;
+    let (_, now) = newest.store.open(newest.extent.newest).await?;
+    let refreshed = broadcast::run_unchecked(services, context, &state, siblings, BroadcastAction::Refresh).await;
+    if let Some(failure) = refreshed.failures.into_iter().next() {
+        return Err(*failure.reason);
+    }
+    Ok(elsewhere::later_writes(siblings, &before, &now))
 }
 
 /// Returns an order for each shard that has had operations during the request.
@@ -239,6 +282,7 @@ async fn shard_orders(
         start,
         end,
         key: request.selection.key.as_ref().map(Key::text),
+        elsewhere: Vec::new(),
         may_add_fields: false,
         is_dry_run: request.is_dry_run,
     };

@@ -4,6 +4,7 @@
 //! again. It goes on reading before each batch, and the primary refuses a document whose id has had an even later operation.
 
 use super::candidates::{Candidate, Candidates, SourceLocation};
+use super::elsewhere::{self, LaterWrites};
 use super::{ACTION, DocumentCounts};
 use crate::format::{Key, MarkId, TimelineStore};
 use crate::read::logs::Logs;
@@ -58,6 +59,9 @@ pub struct ShardOrder {
     pub(super) end: (HistoryId, SeqNo),
     /// The key for timelines that the cluster's own does not open.
     pub(super) key: Option<KeyText>,
+    /// Where its ids may have been written again. From feature level 14 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) elsewhere: Vec<LaterWrites>,
     pub(super) may_add_fields: bool,
     pub(super) is_dry_run: bool,
 }
@@ -306,6 +310,13 @@ impl<'a> ShardRestore<'a> {
 
     #[tandem_common::boxed]
     async fn write(&mut self, mut writes: Vec<ConditionalWrite>, candidates: &mut Candidates) -> Result<()> {
+        if !writes.is_empty() && !self.order.elsewhere.is_empty() {
+            let ids: Vec<String> = writes.iter().map(|write| write.id.clone()).collect();
+            let rewritten = elsewhere::rewritten(self.services, &self.order.elsewhere, &ids).await?;
+            writes.retain(|write| !rewritten.contains(&write.id));
+            self.counts.skipped += (ids.len() - writes.len()) as u64;
+        }
+
         let mut deadline = None;
         while !writes.is_empty() {
             self.catch_up(candidates).await?;

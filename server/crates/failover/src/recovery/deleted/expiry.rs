@@ -66,8 +66,9 @@ fn has_dropped_branch(state: &ClusterState, within: Duration) -> bool {
 fn expired(state: &ClusterState, now_millis: i64) -> Vec<Command> {
     let is_due = |at_millis| state.expiry_of(at_millis).is_some_and(|expiry| expiry <= now_millis);
     let has_just_switched = |at_millis: i64, uuid: &IndexUuid| state.is_altered(uuid) && now_millis - at_millis < SWITCHED_MILLIS_MIN;
+    let is_index_due = |uuid: &IndexUuid| state.expiry_of_index(&state.retired[uuid]).is_some_and(|expiry| expiry <= now_millis);
     let indices =
-        state.purgeable_indices().into_iter().filter(|(at_millis, uuid)| is_due(*at_millis) && !has_just_switched(*at_millis, uuid));
+        state.purgeable_indices().into_iter().filter(|(at_millis, uuid)| is_index_due(uuid) && !has_just_switched(*at_millis, uuid));
     let uuids: Vec<IndexUuid> = indices.map(|(_, uuid)| uuid.clone()).collect();
     let due = state.deleted_definitions.0.iter().filter(|one| is_due(one.at_millis));
     let settled = due.filter(|one| !one.is_lost || LostPart::in_state(&one.definition, state).is_some_and(|part| part.is_back()));

@@ -60,6 +60,7 @@ pub(super) fn restore(state: &mut ClusterState, described: &[&str], closed: &[&s
         snapshot_uuid: "1".into(),
         indices: indices(described),
         keep_aliases: false,
+        unarchived: Default::default(),
         global_state: None,
         key: None,
         archive: Some(Box::new(archive)),

@@ -6,6 +6,7 @@
 mod from_archive;
 mod global_state;
 mod policies;
+pub(super) mod replaced;
 mod restore;
 #[cfg(test)]
 mod tests;
@@ -133,11 +134,14 @@ impl SnapshotCommand {
             Self::Policy(name, command) => command.apply(&mut snapshots, name, state.version)?,
             Self::StartRestore(restore) => return restore.apply(state, facts),
             Self::EndRestore(id) => {
-                let failed_shards = snapshots.restores.remove(id).and_then(|restore| restore_failures(state, &restore));
-                let failed_shards = failed_shards.ok_or_else(|| not_running(id))?;
+                let restore = snapshots.restores.remove(id).ok_or_else(|| not_running(id))?;
+                let failed_shards = restore_failures(state, &restore).ok_or_else(|| not_running(id))?;
                 note(&mut snapshots, Outcome { id: id.clone(), error: None, failed_shards, ended_millis });
                 state.snapshots = Arc::new(snapshots);
                 state.forget_unused_restore_keys();
+                for uuid in restore.indices.keys() {
+                    replaced::bring_back(state, facts, uuid);
+                }
                 from_archive::finish(state, facts, id, failed_shards);
                 return Ok(());
             }

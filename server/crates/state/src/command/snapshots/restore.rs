@@ -1,20 +1,21 @@
 //! Starts a restore: creates or replaces the indices, whose primaries then recover from the repository like any new shard.
 
-use super::{FromArchive, GlobalState, concurrent, is_being_deleted};
+use super::{FromArchive, GlobalState, concurrent, is_being_deleted, replaced};
 use crate::allocation::deciders::attempts_max;
 use crate::allocation::{Scope, allocate};
 use crate::archive::KeyText;
-use crate::command::replicas;
+use crate::command::kept_for_archive::DeletedIndex;
 use crate::command::shards::random_term_in_next_block;
+use crate::command::{DeleteIndex, replicas};
 use crate::facts::Facts;
 use crate::recovery_order::{IndexUsage, RecoveryRank, RestoreWave, recovery_order};
 use crate::snapshots::{RESTORED_HISTORY_PREFIX, Restore};
 use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{ALONE_AFTER, INDEX_UUID};
-use tandem_common::{Error, HistoryId, Result, feature_level};
+use tandem_common::{Error, HistoryId, IndexUuid, Result, feature_level};
 
 /// Starts a restore. The submitter has validated everything that does not depend on the state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -31,6 +32,10 @@ pub struct StartRestore {
     pub indices: Vec<IndexMetadata>,
     /// Whether a closed index that is replaced keeps its aliases.
     pub keep_aliases: bool,
+    /// The closed indices whose last writes the archive lacks. They are deleted instead of replaced, which keeps them for the archive.
+    /// Set only from feature level 14 on.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unarchived: BTreeSet<IndexUuid>,
     /// The global state, if it is restored too.
     pub global_state: Option<GlobalState>,
     /// What a restore from an archive adds. Needs feature level 11.
@@ -115,11 +120,13 @@ impl StartRestore {
             // Older nodes do not read the rule. The restore was refused if it matters.
             index.mapping = Arc::new(Arc::unwrap_or_clone(index.mapping).with_token_rule(token_rule));
         }
-        if let Some(closed) = state.indices.get(&index.name) {
-            self.check_replaceable(state, closed, &index)?;
-            self.inherit_from_closed(closed, &mut index);
-            keep_strict(state, closed, &mut index);
-            index.note_hiding(state.stays_if_hidden(closed));
+        self.delete_unarchived(state, &mut index, facts)?;
+        if let Some(closed) = state.indices.get(&index.name).cloned() {
+            self.check_replaceable(state, &closed, &index)?;
+            self.inherit_from_closed(&closed, &mut index);
+            keep_strict(state, &closed, &mut index);
+            index.note_hiding(state.stays_if_hidden(&closed));
+            replaced::keep(state, &closed, facts);
             reason = UnassignedReason::ExistingIndexRestored;
             state.kept_open.remove(&index.uuid);
             state.end_pushed_history(&index.uuid, "was restored from a snapshot");
@@ -136,6 +143,22 @@ impl StartRestore {
         state.indices.insert(index.name.clone(), Arc::clone(&index));
         state.adopt_backing_index(&index.name);
         Ok(index)
+    }
+
+    /// Deletes the closed index with the name of `index`, if it is among the [unarchived](Self::unarchived) ones.
+    fn delete_unarchived(&self, state: &mut ClusterState, index: &mut IndexMetadata, facts: &mut Facts) -> Result<()> {
+        let Some(closed) = state.indices.get(&index.name).filter(|closed| self.unarchived.contains(&closed.uuid)).cloned() else {
+            return Ok(());
+        };
+        self.check_replaceable(state, &closed, index)?;
+        let Some(deleted) = DeletedIndex::before_deletion(state, &closed) else { return Ok(()) };
+
+        if self.keep_aliases {
+            index.aliases.clone_from(&closed.aliases);
+        }
+        keep_strict(state, &closed, index);
+        DeleteIndex { uuids: vec![closed.uuid.clone()] }.remove(state)?;
+        deleted.keep(state, facts)
     }
 
     fn check_replaceable(&self, state: &ClusterState, present: &IndexMetadata, index: &IndexMetadata) -> Result<()> {
@@ -230,7 +253,7 @@ pub fn restore_failures(state: &ClusterState, restore: &Restore) -> Option<u32> 
 }
 
 /// Keeps `index` strict if the closed index that it replaces is, because nothing shows here that its follower was not promoted.
-fn keep_strict(state: &ClusterState, closed: &IndexMetadata, index: &mut IndexMetadata) {
+pub(super) fn keep_strict(state: &ClusterState, closed: &IndexMetadata, index: &mut IndexMetadata) {
     let is_strict = state.synchronous.parts_of(&closed.uuid).any(|(follower, _)| state.alone_after(closed, follower).is_none())
         || state.group_of_leader(closed).is_some_and(|group| state.is_fenced(group, closed));
     if is_strict && state.feature_level >= feature_level::REPLACEMENTS {

@@ -57,6 +57,7 @@ fn restore(state: &ClusterState, name: &str) -> SnapshotCommand {
         snapshot_uuid: "s".into(),
         indices: vec![index],
         keep_aliases: false,
+        unarchived: Default::default(),
         global_state: None,
         key: None,
         archive: None,
