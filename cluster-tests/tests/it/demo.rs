@@ -129,7 +129,8 @@ fn req_reads_a_piped_body_and_leaves_other_input_alone() {
 #[test]
 #[ignore = "ci"]
 fn req_sends_nothing_that_a_missing_body_would_widen_to_everything() {
-    let (node, folder) = (TestNode::start(NODE, "silent"), tempfile::tempdir().unwrap());
+    let node = TestNode::start(NODE, "silent");
+    let folder = tempfile::tempdir().unwrap();
     node.must(201, "PUT", "/a/_doc/1?refresh", Some(&serde_json::json!({})));
 
     let commands = "mkfifo silent; tandem req POST /a/_update_by_query <> silent";
