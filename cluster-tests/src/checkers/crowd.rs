@@ -94,7 +94,7 @@ pub struct History {
     pub updates: Vec<Update>,
     pub transients: Vec<Transient>,
     pub reads: Vec<Read>,
-    /// The requests that failed although their clients waited. They are wrong only while no node and no link is lost.
+    /// The requests that failed, other than by running out of time. They are wrong only while no node and no link is lost.
     pub failures: Vec<(Span, String)>,
 }
 

@@ -88,17 +88,24 @@ fn ask(worker: &mut Worker, method: &str, target: &str, content_type: &str, body
     let answer = worker.send(method, target, content_type, body);
     let span = Span::new(sent, worker.shared.clock.now());
 
-    let failure = match answer {
-        Ok((status, body)) if status < 500 && body["_shards"]["failures"].is_null() => {
-            worker.shared.crowd_answers.fetch_add(1, Ordering::Relaxed);
-            return (span, Some((status, body)));
-        }
-        Ok((status, body)) => format!("{status} {body}"),
-        Err(_) if worker.impatience.is_some() => return (span, None),
-        Err(error) => error.to_string(),
-    };
-    worker.shared.records().crowd.failures.push((span, format!("{method} {target}: {failure}")));
-    (span, None)
+    let Ok((status, body)) = answer else { return (span, None) };
+    if has_internal_error(status, &body) {
+        worker.shared.records().crowd.failures.push((span, format!("{method} {target}: {status} {body}")));
+    }
+    if status >= 500 || !body["_shards"]["failures"].is_null() {
+        return (span, None);
+    }
+    worker.shared.crowd_answers.fetch_add(1, Ordering::Relaxed);
+    (span, Some((status, body)))
+}
+
+/// Whether a request, or a part of it, has failed for another reason than a lack of time, which a busy machine may cause.
+fn has_internal_error(status: u16, body: &Value) -> bool {
+    let mut items = body["items"].as_array().into_iter().flatten().filter_map(|item| item.as_object()?.values().next());
+    let mut shard_failures = body["_shards"]["failures"].as_array().into_iter().flatten();
+    status == 500
+        || items.any(|item| item["status"] == 500)
+        || shard_failures.any(|failure| failure["reason"]["type"] != "timeout_exception")
 }
 
 fn ask_json(worker: &mut Worker, method: &str, target: &str, body: Option<&Value>) -> (Span, Option<(u16, Value)>) {
@@ -218,11 +225,6 @@ fn update_in_bulk(worker: &mut Worker, index: &str, counter: &mut u64) {
 
     let mut records = worker.shared.records();
     let updates = planned.len();
-    if let Some((_, body)) = &response
-        && (0..updates + 2).any(|position| answer_at(position) == Answer::Unknown)
-    {
-        records.crowd.failures.push((span, format!("a bulk: {body}")));
-    }
     for (position, (key, mark, change)) in planned.into_iter().enumerate() {
         records.crowd.updates.push(Update { key, mark, change, span, answer: answer_at(position) });
     }

@@ -39,7 +39,7 @@ async fn ask_everything(address: &str, uuid: &str) {
     };
     let too_old = ask!(client, begin, BeginRequest { feature_level: 0, ..begin.clone() }).unwrap_err();
     let too_old = tandem_cluster::transport::status::to_error(&too_old, address);
-    assert!(too_old.is_retryable() && too_old.to_string().contains("to 0.11 first"), "{too_old}");
+    assert!(too_old.is_retryable() && too_old.to_string().contains("to 0.13 first"), "{too_old}");
     let begun = ask!(client, begin, begin.clone()).unwrap();
     for shard in [None, named("", 0), named("../..", 0), named(uuid, 1), named(uuid, u32::MAX)] {
         ask!(client, begin, BeginRequest { shard: shard.clone(), ..begin.clone() }).unwrap_err();

@@ -7,9 +7,9 @@ use super::{DocumentAction, update_body};
 use bytes::Bytes;
 use std::collections::HashMap;
 use tandem_common::env::clock::Instant;
-use tandem_common::{Error, ErrorKind, Result};
+use tandem_common::{Error, ErrorKind, Result, ShardId};
 use tandem_query::SourceFilter;
-use tandem_shard::{Attempt, Condition, EarlierWrite, IndexShard, RetriedWrite, WriteResult};
+use tandem_shard::{Attempt, Condition, EarlierWrite, IndexShard, RetriedWrite, WriteOutcome, WriteResult};
 
 /// An item of a retried bulk, by what the earlier attempts have done with it.
 pub(super) enum Recalled {
@@ -17,8 +17,8 @@ pub(super) enum Recalled {
     Applied { id: String, result: WriteResult, shown: Option<(SourceFilter, Bytes)> },
     /// It is not applied, and may be now.
     Open(ShardItem),
-    /// It must not be applied, and its answer is not known.
-    Unknown(Error),
+    /// It must not be applied, and gets this error.
+    Failed(Error),
 }
 
 /// Asks the primary about the items of a bulk that may have been sent before. Keeps their positions and their order.
@@ -39,34 +39,41 @@ pub(super) async fn recall(
     }
     let earlier = shard.recall(attempt, writes, deadline).await?;
 
-    let mut last_applied: HashMap<String, usize> = HashMap::new();
-    for ((position, item), earlier) in items.iter().zip(&earlier) {
-        if matches!(earlier, EarlierWrite::Applied { .. }) {
-            last_applied.insert(item.id.clone(), *position);
-        }
-    }
-
+    // From the last item to the first, so that each knows the next one that was applied to its document.
+    let mut next_applied: HashMap<String, WriteResult> = HashMap::new();
     let mut recalled = Vec::with_capacity(items.len());
-    for (((position, item), earlier), filter) in items.into_iter().zip(earlier).zip(filters) {
-        let is_overtaken = last_applied.get(&item.id).is_some_and(|last| *last > position);
+    for (((position, item), earlier), filter) in items.into_iter().zip(earlier).zip(filters).rev() {
         let outcome = match earlier {
             EarlierWrite::Applied { result, source } => {
+                next_applied.insert(item.id.clone(), result);
                 let shown = filter.map(|filter| (filter, source.unwrap_or_default()));
                 Recalled::Applied { id: item.id, result, shown }
             }
             // Under a generated id, a second write only replaces the first. The client's own retry would add a document.
             EarlierWrite::Forgotten if !item.generated => {
-                Recalled::Unknown(unknown("the shard no longer knows whether it was applied", None))
+                Recalled::Failed(unknown("the shard no longer knows whether it was applied", None))
             }
-            // A noop or a refusal leaves no record. Deciding it anew would put it after the later item, which it could undo.
-            EarlierWrite::NotApplied if is_overtaken => {
-                Recalled::Unknown(unknown("it has changed nothing, but a later item of the request has changed the document since", None))
-            }
-            EarlierWrite::Forgotten | EarlierWrite::NotApplied => Recalled::Open(item),
+            EarlierWrite::Forgotten | EarlierWrite::NotApplied => match next_applied.get(&item.id) {
+                Some(next) => Recalled::Failed(overtaken(shard, item, next)),
+                None => Recalled::Open(item),
+            },
         };
         recalled.push((position, outcome));
     }
+    recalled.reverse();
     Ok(recalled)
+}
+
+/// Returns the error of an item that was not applied, although the `next` one of its document was. A noop or a refusal leaves no record.
+/// Deciding it anew would put it after that item, which it could undo.
+fn overtaken(shard: &IndexShard, item: ShardItem, next: &WriteResult) -> Error {
+    let existed = matches!(next.outcome, WriteOutcome::Updated | WriteOutcome::Deleted);
+    if !existed || !matches!(item.action, DocumentAction::Create { .. }) {
+        return unknown("it has changed nothing, but a later item of the request has changed the document since", None);
+    }
+
+    let ShardId { index, index_uuid: uuid, shard } = shard.shard_id().clone();
+    Error::VersionConflict { id: item.id, detail: "document already exists".to_owned(), index, uuid, shard }
 }
 
 /// Returns the filter with which an update asks for the new source.

@@ -359,7 +359,7 @@ impl Writer<'_> {
         for (position, recalled) in recalled {
             match recalled {
                 Recalled::Open(item) => open.push((position, item)),
-                Recalled::Unknown(error) => self.done.push((position, Err(error))),
+                Recalled::Failed(error) => self.done.push((position, Err(error))),
                 Recalled::Applied { id, result, shown } => {
                     self.highest = self.highest.max(result.seq_no);
                     let response = self.written(id, result, shown);
