@@ -45,7 +45,7 @@ pub(crate) fn index_definition(replicas: u32) -> Value {
 
 pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     let [busy, idle] = worker.shared.records().crowd_indices();
-    if worker.number % IMPATIENT_SHARE == 0 {
+    if worker.number.is_multiple_of(IMPATIENT_SHARE) {
         let millis = 1 + worker.random.below(IMPATIENCE_MAX);
         worker.impatience = Some(Duration::from_millis(millis as u64));
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{ADAPTIVE_REPLICA_SELECTION, SHARD_COUNT_LIMIT};
-use tandem_common::{Context, Error, IndexUuid, NodeId, Result, budget, pattern};
+use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, budget, pattern};
 use tandem_state::{ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
 
 /// How long a read waits when a shard has no started copy.
@@ -182,6 +182,8 @@ pub(super) struct CopyIterator<'a> {
     until: Instant,
     /// The cluster state version that the copies were resolved from.
     seen: u64,
+    /// The primary term of the shard in that state.
+    seen_term: Option<PrimaryTerm>,
     left: std::vec::IntoIter<Copy>,
     missed: Option<Error>,
 }
@@ -195,7 +197,7 @@ impl<'a> CopyIterator<'a> {
         patience: Duration,
     ) -> Self {
         let until = clock::now() + patience;
-        Self { services, context, index, shard, preference, until, seen: 0, left: Vec::new().into_iter(), missed: None }
+        Self { services, context, index, shard, preference, until, seen: 0, seen_term: None, left: Vec::new().into_iter(), missed: None }
     }
 
     /// Returns the next copy to try.
@@ -212,15 +214,24 @@ impl<'a> CopyIterator<'a> {
                 if self.index.state == IndexState::Open && is_closed(&cluster.state(), &self.index.uuid) {
                     return Err(Error::IndexClosed { index: self.index.name.clone(), uuid: self.index.uuid.clone() });
                 }
-                if !last.is_absence() || clock::now() >= self.until {
+                // A copy that has become the primary meanwhile may now be able to serve.
+                let has_failed_over = self.primary_term() > self.seen_term && !self.context.remaining().is_zero();
+                if !last.is_absence() || (clock::now() >= self.until && !has_failed_over) {
                     return Err(last);
                 }
                 let newer = cluster.wait_for(self.context, |state| (state.version > self.seen).then_some(()));
                 clock::timeout(MOVED_WAIT, newer).await;
             }
             self.seen = cluster.state().version;
+            self.seen_term = self.primary_term();
             self.left = of_shard(self.services, self.context, self.index, self.shard, self.preference).await?.into_iter();
         }
+    }
+
+    fn primary_term(&self) -> Option<PrimaryTerm> {
+        let state = self.services.cluster.state();
+        let shard = state.index_by_uuid(&self.index.uuid)?.shards.get(self.shard as usize)?;
+        Some(shard.primary_term)
     }
 
     /// Records the error of the copy that was just tried.

@@ -82,12 +82,6 @@ fn source_filter(item: &ShardItem) -> Option<SourceFilter> {
     update_body::parse_item(body, item.condition != Condition::None).ok()?.source_filter
 }
 
-/// Whether the error of a retry proves that no attempt was applied. The primary judges a document only after it has recalled the earlier
-/// attempts, whereas blocks, limits and a missing index stop a retry before that.
-pub(super) fn is_conclusive(error: &Error) -> bool {
-    matches!(error.status(), 400 | 404 | 409) && !matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. })
-}
-
 /// Withdraws the claim that nothing was written from the error of a retry.
 pub(super) fn after_retry(error: Error) -> Error {
     match error {
@@ -96,14 +90,19 @@ pub(super) fn after_retry(error: Error) -> Error {
         error if error.is(ErrorKind::IndexAltered) => Error::UnavailableShards {
             reason: "the index was altered, and an earlier attempt of the write may have been applied".to_owned(),
         },
-        error if error.status() < 500 && !is_conclusive(&error) => {
-            unknown("it may have been applied before the retry was refused", Some(error))
-        }
         error => error,
     }
 }
 
-/// Returns the refusal that [`after_retry`] has wrapped, or else the error itself.
+/// Converts an error that stops a retry before the primary has recalled the earlier attempts. A 4xx would say that nothing has changed.
+pub(super) fn before_recall(error: Error) -> Error {
+    if error.status() >= 500 {
+        return error;
+    }
+    unknown("it may have been applied before the retry was refused", Some(error))
+}
+
+/// Returns the refusal that [`before_recall`] has wrapped, or else the error itself.
 pub(super) fn last_refusal(error: &Error) -> &Error {
     match error.cause() {
         Some(cause) if error.is(ErrorKind::OutcomeUnknown) => cause,
@@ -127,16 +126,15 @@ mod tests {
     }
 
     #[test]
-    fn only_a_verdict_on_the_document_stays_a_refusal_after_a_retry() {
+    fn a_retry_that_is_refused_unheard_has_an_unknown_outcome() {
         let table = [
-            (Error::illegal_argument("the script has failed"), 400),
             (Error::IndexNotFound { index: "i".to_owned() }, 500),
             (Error::disk_full_block("i"), 500),
             (Error::Forbidden { reason: "no".to_owned() }, 500),
             (Error::Timeout { reason: "late".to_owned() }, 504),
         ];
         for (error, status) in table {
-            let answered = after_retry(error.clone());
+            let answered = before_recall(error.clone());
             assert_eq!(answered.status(), status, "{error}");
             assert_eq!(last_refusal(&answered), &error);
         }

@@ -53,7 +53,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         let state = services.cluster.state();
         if state.index_by_uuid(&bulk.index.uuid).is_none() {
             let gone = Error::IndexNotFound { index: bulk.index.name.clone() };
-            let gone = if is_retry { retries::after_retry(gone) } else { gone };
+            let gone = if is_retry { retries::before_recall(gone) } else { gone };
             done.extend(waiting.into_keys().map(|position| (position, Err(gone.clone()))));
             return done;
         }
@@ -67,7 +67,10 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
                     let sending = send(&services.cluster, context, &attempt, &address, wait_for);
                     match unless_primary_moves(&services.cluster, &bulk, &address, sending).await {
                         Ok(outcomes) => outcomes,
-                        Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
+                        Err(error) => {
+                            let error = if is_retry { retries::before_recall(error) } else { error };
+                            attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect()
+                        }
                     }
                 }
                 Primary::Nowhere => {

@@ -100,7 +100,11 @@ impl ShardBulk {
 /// Writes the items on the local primary. Returns one outcome per item, in any order.
 pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let positions: Vec<usize> = bulk.items.iter().map(|(position, _)| *position).collect();
-    let refuse = |error: Error| positions.iter().map(|position| (*position, Err(error.clone()))).collect();
+    let attempt = Attempt { batch: bulk.first_operation_id, number: bulk.attempt };
+    let refuse = |error: Error| {
+        let error = if attempt.is_retry() { retries::before_recall(error) } else { error };
+        positions.iter().map(|position| (*position, Err(error.clone()))).collect()
+    };
 
     if bulk.index.is_staged() && !bulk.items.iter().all(|(_, item)| matches!(item.condition, Condition::Copied(_))) {
         // The sender has seen the switch of an online reindex before this node. A synchronous follower must not confirm this write without
@@ -141,10 +145,13 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
     }
 
     // A write block may have been added since the request was routed. The permit is held until the outcomes are known.
-    let _permit = match block::admit_write(&services.cluster, context, &shard).await {
-        Ok(permit) => permit,
-        Err(error) => return refuse(error),
-    };
+    // A retry still answers the items that were applied before the block.
+    let permit = block::admit_write(&services.cluster, context, &shard).await;
+    if let Err(error) = &permit
+        && !attempt.is_retry()
+    {
+        return refuse(error.clone());
+    }
     if let Err(error) = require_in_sync_copies(&shard, &bulk.index, bulk.shard) {
         return refuse(error);
     }
@@ -158,7 +165,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         index: bulk.index,
         number: bulk.shard,
         copies,
-        attempt: Attempt { batch: bulk.first_operation_id, number: bulk.attempt },
+        attempt,
         first_operation_id: bulk.first_operation_id,
         fixed_mapping: bulk.fixed_mapping,
         pipes_updates: bulk.pipes_updates,
@@ -171,11 +178,15 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
     };
 
     let mut items = bulk.items;
-    if !writer.attempt.is_first() {
+    if !attempt.is_first() {
         items = match Box::pin(writer.settle_earlier_attempts(items)).await {
             Ok(items) => items,
             Err(error) => return refuse(error),
         };
+    }
+
+    if let Err(error) = &permit {
+        writer.done.extend(items.drain(..).map(|(position, _)| (position, Err(error.clone()))));
     }
 
     let mut queue = RunQueue::new(items);

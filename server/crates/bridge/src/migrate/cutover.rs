@@ -308,7 +308,7 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
         if let Some(policy) = noted.policy.clone().filter(|policy| migration.policies.contains_key(policy)) {
             let user = migration.user.clone();
             commands.push(match noted.progress.clone() {
-                Some(progress) => LifecycleCommand::Continue { index: index.uuid.clone(), policy, user, progress },
+                Some(progress) => LifecycleCommand::Continue { index: index.uuid.clone(), policy, user, progress: Box::new(progress) },
                 None => LifecycleCommand::Attach { indices: vec![index.uuid.clone()], policy, user, is_inherited: false },
             });
         }

@@ -20,6 +20,8 @@ const LAG_MAX: Duration = Duration::from_secs(1);
 const GROUP_PERIOD: Duration = Duration::from_millis(250);
 /// The longest that a read waits, whatever its timeout.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a replica waits to hear what is acknowledged. Its primary may be unable to commit, but can answer the read at once.
+const REPLICA_COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often a read that waits for the global checkpoint checks whether the disk has run full.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -131,8 +133,13 @@ impl Inner {
 
     /// Waits until `operation` is committed. Returns the operation to show, which is an earlier one after a truncation or on a full disk.
     async fn await_committed(self: &Arc<Self>, operation: SeqNo, deadline: Instant) -> Result<SeqNo> {
+        let began = clock::now();
         let mut operation = operation;
         loop {
+            if began.elapsed() >= REPLICA_COMMIT_TIMEOUT && self.is_replica() {
+                return Err(Error::ShardNotReady { reason: format!("{} has not heard from its primary what is acknowledged", self.shard) });
+            }
+
             // What is truncated was never acknowledged.
             operation = operation.min(self.log.max_seq_no());
             if self.check_space().is_err() {
@@ -171,7 +178,7 @@ impl IndexShard {
     /// Marks the start of a read, and waits until the searcher is fresh enough for it. On a full disk the shard serves what it has.
     ///
     /// # Errors
-    /// [`Error::Timeout`] after `timeout`, or after 30 s; the error of a failed or closed shard that needs a refresh.
+    /// [`Error::Timeout`] after `timeout`, or after 30 s; [`Error::ShardNotReady`] if the primary should answer instead; the error of a failed or closed shard that needs a refresh.
     pub async fn begin_search(&self, freshness: Freshness, timeout: Duration) -> Result<()> {
         let inner = &self.inner;
         let may_merge = !inner.is_searched(clock::now()) && inner.searcher.load().searcher.segment_readers().len() >= QUIET_SEGMENTS_MIN;

@@ -121,6 +121,29 @@ async fn a_replica_refresh_waits_for_the_global_checkpoint_to_show_acknowledged_
 }
 
 #[tokio::test]
+async fn a_replica_leaves_a_read_to_its_primary_until_it_hears_what_is_acknowledged() {
+    let stores = [TestStore::new(), TestStore::new()];
+    let primary = primary_with(&stores[0], &["b"]).await;
+    let copy = replica(&stores[1], 1).await;
+    connect(&primary, "b", &copy).await;
+    let write = writing(&primary, vec![index("1", "a")]);
+    durable(&primary, 0).await;
+    let operations = primary.operations_for_copy(SeqNo(0), 1000).await.unwrap();
+    copy.append_as_replica(PrimaryTerm(1), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
+
+    let unheard = copy.begin_search(Freshness::Acknowledged, Duration::MAX).await;
+    assert!(matches!(unheard, Err(Error::ShardNotReady { .. })), "{unheard:?}");
+    copy.begin_search(Freshness::Committed, Duration::MAX).await.unwrap();
+    assert_eq!(copy.searcher().checkpoint, SeqNo::NONE);
+
+    primary.update_copy_checkpoint(&name("b"), SeqNo(0));
+    write.await.unwrap().unwrap();
+    pump(&primary, "b", &copy).await;
+    copy.begin_search(Freshness::Acknowledged, Duration::MAX).await.unwrap();
+    assert_eq!(copy.searcher().checkpoint, SeqNo(0));
+}
+
+#[tokio::test]
 async fn an_unrefreshed_document_does_not_keep_the_message_that_brought_it_to_a_replica() {
     let (here, there) = (TestStore::new(), TestStore::new().with("index.refresh_interval", "-1"));
     let primary = primary_with(&here, &["b"]).await;

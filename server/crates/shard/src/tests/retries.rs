@@ -50,6 +50,17 @@ async fn a_retry_learns_what_was_applied_and_fences_the_attempts_before_it() {
 }
 
 #[tokio::test]
+async fn an_uncounted_attempt_fences_the_first_and_passes_every_fence() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    let write =
+        async |number| shard.write_as(Attempt { batch: 10, number }, vec![shard.parse_any(with_id(10, index("1", "a")))], soon()).await;
+    shard.recall(Attempt { batch: 10, number: 0 }, Vec::new(), soon()).await.unwrap();
+    assert!(write(Attempt::FIRST).await.is_err());
+    assert!(write(0).await.is_ok());
+}
+
+#[tokio::test]
 async fn a_first_attempt_is_applied_although_its_operation_id_collides() {
     let store = TestStore::new();
     let shard = store.primary().await;

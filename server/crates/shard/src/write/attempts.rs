@@ -53,13 +53,13 @@ impl Fences {
             }
             self.0.pop_first();
         }
-        if self.admits(attempt) {
-            self.0.insert(attempt.batch, (attempt.number, now));
-        }
+        let latest = self.0.get(&attempt.batch).map_or(Attempt::FIRST + 1, |(latest, _)| *latest);
+        self.0.insert(attempt.batch, (latest.max(attempt.number), now));
     }
 
     pub(crate) fn admits(&self, attempt: Attempt) -> bool {
-        self.0.get(&attempt.batch).is_none_or(|(latest, _)| attempt.number >= *latest)
+        let is_counted = attempt.number >= Attempt::FIRST;
+        !is_counted || self.0.get(&attempt.batch).is_none_or(|(latest, _)| attempt.number >= *latest)
     }
 }
 
@@ -115,7 +115,7 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Fences the earlier attempts of a batch, and returns what they have done with each of `writes`.
+    /// For an attempt that may not be the first: fences the earlier ones, and returns what they have done with each of `writes`.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] if this copy is not the primary, or a later attempt has arrived; those of waiting for a [write](Self::write).
@@ -127,9 +127,7 @@ impl IndexShard {
         {
             let mut sequencer = inner.sequencer.lock();
             inner.term_for_writes(&sequencer)?;
-            if attempt.is_retry() {
-                sequencer.fences.raise(attempt, clock::now());
-            }
+            sequencer.fences.raise(attempt, clock::now());
             if !sequencer.fences.admits(attempt) {
                 return Err(inner.superseded());
             }

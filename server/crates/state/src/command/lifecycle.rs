@@ -70,7 +70,7 @@ pub enum LifecycleCommand {
         /// The user whose permissions the actions run with.
         user: Option<User>,
         /// The position.
-        progress: Progress,
+        progress: Box<Progress>,
     },
 }
 
@@ -111,7 +111,7 @@ impl LifecycleCommand {
                 attach(state, &mut lifecycle, indices, managed);
             }
             Self::Continue { index, policy, user, progress } => {
-                let managed = ManagedIndex { progress: progress.clone(), ..new_entry(&lifecycle, policy, user.as_ref(), seq_no)? };
+                let managed = ManagedIndex { progress: Progress::clone(progress), ..new_entry(&lifecycle, policy, user.as_ref(), seq_no)? };
                 attach(state, &mut lifecycle, std::slice::from_ref(index), managed);
             }
             Self::Backdate(ages) => backdate(state, ages),

@@ -1,6 +1,5 @@
 //! Chooses the error of a write that failed several times, so that it never says "not applied" when an earlier attempt may have been.
 
-use crate::write::retries;
 use tandem_common::{Error, ErrorKind};
 
 /// The error of earlier attempts of one write that may have been applied.
@@ -23,7 +22,9 @@ impl EarlierAttempts {
 
     /// Returns the error for the client, given that of the last attempt.
     pub(super) fn settle(self, last: Error, was_sent: bool) -> Error {
-        let is_conclusive = retries::is_conclusive(&last);
+        // The primary judges a document only after it has recalled the earlier attempts. A missing index stops a retry before that.
+        let lacks_index = matches!(last, Error::IndexNotFound { .. } | Error::IndexClosed { .. });
+        let is_conclusive = matches!(last.status(), 400 | 404 | 409) && !lacks_index;
         match self.0 {
             Some(earlier) if !is_conclusive && !was_sent => earlier,
             Some(earlier) if !is_conclusive && earlier != last => unknown(last),
