@@ -161,7 +161,7 @@ fn the_number_of_json_macros_outside_tests_only_falls() {
 fn only_the_bridge_asks_whether_a_leader_is_a_rest_leader() {
     // Besides it: the stored type, the command that commits it, and the list of the connections that can be migrated.
     const EXEMPT: [&str; 5] =
-        ["bridge", "state/src/lib.rs", "state/src/replication.rs", "state/src/command/replication.rs", "rest/src/replication/migration.rs"];
+        ["bridge", "state/src/lib.rs", "state/src/replication.rs", "state/src/command/replication.rs", "rest/src/replication/migration/mod.rs"];
     const ASKING: [&str; 4] = [".rest", "RestLeader", "bridge::is_rest", "bridge::aliases"];
     let has_word = |code: &str, word: &str| {
         code.split(word).skip(1).any(|after| !after.starts_with(|next: char| next.is_alphanumeric() || next == '_'))

@@ -6,7 +6,7 @@ use crate::framework::routes::Route;
 use crate::framework::typed::{Named, response};
 use crate::indices::settings::shown;
 use crate::monitor::nodes::ephemeral_id;
-use crate::replication::state::{PersistentTasksJson, ReplicationMetadataJson};
+use crate::replication::plugin::state::{PersistentTasksJson, ReplicationMetadataJson};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};

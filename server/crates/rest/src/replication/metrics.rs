@@ -63,7 +63,7 @@ pub(crate) fn is_metrics_path(app: &App, context: &Context, index: &str, accept:
 pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
-    let (remotes, protection) = tokio::join!(readiness::remotes_as_last_seen(services), super::pair_status::metrics(services));
+    let (remotes, protection) = tokio::join!(readiness::remotes_as_last_seen(services), crate::replication::pair::status::metrics(services));
     let (leaders, followers, rules, kept, ready, pushes, archive, general, retired) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
@@ -73,7 +73,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
         push::overview(services, context),
         crate::monitor::archive_metrics::render(services, context),
         crate::monitor::cluster_metrics::render(services, context),
-        super::retired_metrics::render(services, context)
+        crate::replication::recovery::metrics::render(services, context)
     );
     let mut text = Text(general? + &archive + &protection);
     text.followers(&followers);

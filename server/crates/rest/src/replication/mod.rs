@@ -1,62 +1,49 @@
 //! The REST API of cross-cluster replication.
+//!
+//! | module | subject |
+//! |---|---|
+//! | `plugin` | OpenSearch's API: one index follows another |
+//! | `group` | indices that fail over as one: election, switchover, readiness and drills |
+//! | `pair` | two clusters that `tandem protect` has joined |
+//! | `recovery` | promotions, verification, lost writes, and retired or deleted indices |
+//! | `migration` | data that moves from or to another product |
 
-mod autofollow;
-mod bulk;
-mod changes;
-mod control;
-mod deleted;
-mod failover;
-mod followers;
-mod groups;
-mod lead;
-mod lost_writes;
+mod group;
 pub(crate) mod metrics;
 mod migration;
-mod operations;
-mod pair_operations;
-mod pair_status;
-mod promotions;
-mod protect;
-mod push;
-mod readiness;
-mod rehearsals;
+mod pair;
+pub(crate) mod plugin;
+mod recovery;
 pub(crate) mod request;
-mod retired;
-mod retired_metrics;
-mod sections;
-pub(crate) mod state;
-mod stats;
-mod status;
-mod verify;
 
 use crate::framework::routes::Route;
 
-/// Returns the routes of this module.
+/// Returns the routes of this module, in the order in which `docs/reference/api.md` lists them.
 pub(crate) fn routes() -> Vec<Route> {
     [
-        control::routes(),
-        status::routes(),
-        bulk::routes(),
-        failover::routes(),
-        verify::routes(),
-        followers::routes(),
+        plugin::control::routes(),
+        plugin::status::routes(),
+        plugin::bulk::routes(),
+        recovery::promote::routes(),
+        recovery::verify::routes(),
+        plugin::followers::routes(),
         metrics::routes(),
-        autofollow::routes(),
-        stats::routes(),
-        groups::routes(),
-        lead::routes(),
-        protect::routes(),
-        retired::routes(),
-        deleted::routes(),
-        lost_writes::routes(),
-        operations::routes(),
-        pair_operations::routes(),
-        promotions::routes(),
-        readiness::routes(),
-        pair_status::routes(),
-        rehearsals::routes(),
-        changes::routes(),
-        push::routes(),
+        plugin::autofollow::routes(),
+        plugin::stats::routes(),
+        group::routes(),
+        group::lead::routes(),
+        pair::protect::routes(),
+        recovery::retired::routes(),
+        recovery::deleted::routes(),
+        recovery::lost_writes::routes(),
+        group::operations::routes(),
+        pair::operations::routes(),
+        recovery::promotions::routes(),
+        group::readiness::routes(),
+        pair::status::routes(),
+        group::rehearsals::routes(),
+        migration::changes::routes(),
+        migration::push::routes(),
         migration::routes(),
     ]
     .concat()

@@ -1,0 +1,176 @@
+//! The API of rehearsals: `/_plugins/_replication/_group/{name}/_rehearsal` and `/_plugins/_replication/_rehearsals`.
+
+use crate::replication::request::CHANGE;
+use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json};
+use crate::{App, Call};
+use http::Method;
+use serde_json::{Map, Value};
+use tandem_api::problem::ProblemKind;
+use tandem_api::replication::{
+    BranchActivityJson, BranchJson, RehearsalFailedTrialJson, RehearsalJson, RehearsalProblemJson, RehearsalScheduleJson, RehearsalState,
+    RehearsalTrialsJson, RehearsalsJson, TriedJson, WouldHaveLostJson,
+};
+use tandem_common::units::{format_time, iso_time, parse_time};
+use tandem_common::{Action, Error, Result};
+use tandem_failover::drill::{self, RehearsalRequest};
+use tandem_security::access;
+use tandem_state::rehearsals::{Activity, Assessment, Contents, Ending, Phase, Rehearsal, Schedule, TrialResult};
+
+const REHEARSAL: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
+const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
+const REPORT: &str = "/_plugins/_replication/_rehearsals/{id}";
+const PROMOTE: Action = Action("indices:admin/plugins/replication/index/promote");
+const REHEARSE: Action = Action(tandem_security::authorization::REHEARSE);
+const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
+
+/// Returns the routes of this module. Whoever may only rehearse cannot delete the reports.
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::typed(&[Method::POST], REHEARSAL, REHEARSE, CHANGE, open),
+        Route::typed(&[Method::DELETE], REHEARSAL, REHEARSE, CHANGE, end),
+        Route::typed(&[Method::PUT], SCHEDULE, REHEARSE, CHANGE, put_schedule),
+        Route::typed(&[Method::DELETE], SCHEDULE, REHEARSE, CHANGE, delete_schedule),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
+        Route::typed(&[Method::GET], REPORT, STATUS, &[], get),
+        Route::typed(&[Method::DELETE], REPORT, PROMOTE, CHANGE, forget),
+    ]
+}
+
+/// Returns the terms in the body, and its `schedule`.
+fn read(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
+    let wrong = || Error::illegal_argument("the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]");
+    let (mut request, mut schedule) = (RehearsalRequest::default(), None);
+    for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
+        match (key.as_str(), value) {
+            ("prefix", Value::String(prefix)) => request.prefix.clone_from(prefix),
+            ("ttl", Value::String(time)) => request.ttl = parse_time(time, key)?.unwrap_or_default(),
+            ("timeout", Value::String(time)) => request.timeout = parse_time(time, key)?.unwrap_or_default(),
+            ("schedule", Value::Object(_)) => schedule = Some(value.clone()),
+            _ => return Err(wrong()),
+        }
+    }
+    Ok((request, schedule))
+}
+
+async fn open(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+    let (request, None) = read(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
+    let opened = drill::open(&app.services, &call.context, call.value("name"), request).await?;
+    Json::ok(&rehearsal_json(&app, &call, &opened))
+}
+
+async fn end(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+    let ended = drill::end(&app.services, &call.context, call.value("name")).await?;
+    Json::ok(&rehearsal_json(&app, &call, &ended))
+}
+
+async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    let (request, Some(schedule)) = read(&call)? else { return Err(Error::illegal_argument("the body lacks [schedule]")) };
+    drill::put_schedule(&app.services, &call.context, call.value("name"), schedule, request).await?;
+    Json::acknowledged()
+}
+
+async fn delete_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    drill::delete_schedule(&app.services, &call.context, call.value("name")).await?;
+    Json::acknowledged()
+}
+
+async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
+    let (rehearsals, schedules) = drill::list(&app.services, &call.context);
+    let schedule = |(group, Schedule { definition, next_millis, terms }): (String, Schedule)| RehearsalScheduleJson {
+        group,
+        schedule: definition,
+        next_at: iso_time(next_millis),
+        prefix: terms.prefix,
+        ttl: format_time(terms.ttl),
+    };
+    Json::ok(&RehearsalsJson {
+        rehearsals: rehearsals.iter().map(|one| rehearsal_json(&app, &call, one)).collect(),
+        schedules: schedules.into_iter().map(schedule).collect(),
+    })
+}
+
+async fn get(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+    let found = drill::get(&app.services, &call.context, call.value("id"))?;
+    Json::ok(&rehearsal_json(&app, &call, &found))
+}
+
+async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    drill::forget(&app.services, &call.context, call.value("id")).await?;
+    Json::acknowledged()
+}
+
+fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
+    let (status, ended_by) = match one.phase {
+        Phase::Choosing | Phase::Filling => (RehearsalState::Opening, None),
+        Phase::Open => (RehearsalState::Open, None),
+        Phase::Ended(Ending::Failure) => (RehearsalState::Failed, None),
+        Phase::Ended(Ending::Request) => (RehearsalState::Ended, Some("request")),
+        Phase::Ended(Ending::Ttl) => (RehearsalState::Ended, Some("ttl")),
+        Phase::Ended(Ending::Disk) => (RehearsalState::Ended, Some("disk")),
+        Phase::Ended(Ending::ShardLimit) => (RehearsalState::Ended, Some("shard_limit")),
+        Phase::Ended(Ending::Collision) => (RehearsalState::Ended, Some("collision")),
+    };
+    let sees_all = access::is_unlimited(&app.services.access, &call.context);
+    let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
+    RehearsalJson {
+        id: one.id.clone(),
+        group: one.group.clone(),
+        leader: one.leader.clone(),
+        prefix: one.terms.prefix.clone(),
+        status,
+        ended_by: ended_by.map(str::to_owned),
+        reason: Some(one.detail.clone()).filter(|detail| !detail.is_empty()),
+        user: one.terms.user.clone(),
+        scheduled: one.is_scheduled,
+        started_at: iso_time(one.started_millis),
+        opened_in_millis: one.opened_millis.map(|opened| (opened - one.started_millis).max(0)),
+        expires_at: one.expires_millis().filter(|_| one.is_running()).map(iso_time),
+        ended_at: one.ended_millis.map(iso_time),
+        open_for_millis: one.opened_millis.zip(one.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
+        branch: one.contents.as_ref().map(branch_json),
+        would_have_lost: one.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
+        tried: TriedJson { total: branch_activity_json(one.observed.total), indices: by_index.collect() },
+    }
+}
+
+fn branch_json(contents: &Contents) -> BranchJson {
+    let Contents { point_millis, indices, shards, left_out, left_out_count } = contents.clone();
+    BranchJson { moment_at: iso_time(point_millis), indices, shards, left_out, left_out_count }
+}
+
+/// The problems were found with the node's own permissions, so they may name anything in either cluster.
+fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLostJson {
+    let shown = |reason: &str| if sees_all { reason } else { "only a user with all permissions sees the reason" }.to_owned();
+    let problem = |(kind, reason): &(String, String)| RehearsalProblemJson { kind: kind.clone(), reason: shown(reason) };
+    let failed = |(trial, subject, reason): &(String, String, String)| RehearsalFailedTrialJson {
+        trial: trial.clone(),
+        subject: if sees_all { subject.clone() } else { String::new() },
+        reason: shown(reason),
+    };
+    let trials = |result: &TrialResult| RehearsalTrialsJson {
+        tried_at: iso_time(result.at_millis),
+        count: result.count,
+        compared: result.is_compared,
+        failed: result.failed.iter().map(failed).collect(),
+    };
+    WouldHaveLostJson {
+        at: iso_time(assessment.at_millis),
+        leader_reachable: assessment.is_reachable,
+        acknowledged_writes: !assessment.is_lag_known
+            || ProblemKind::NotCovered.is_among(&assessment.problems)
+            || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
+        lag_known: assessment.is_lag_known,
+        lag_operations: assessment.lag_operations,
+        lag_millis: assessment.lag_millis,
+        synchronous: assessment.synchronous.clone(),
+        automatic_takeover: assessment.takes_over,
+        ready: assessment.problems.is_empty(),
+        problems: assessment.problems.iter().map(problem).collect(),
+        trials: assessment.trials.as_ref().map(trials),
+    }
+}
+
+fn branch_activity_json(Activity { writes, refused_writes, gets, shard_searches }: Activity) -> BranchActivityJson {
+    BranchActivityJson { writes, refused_writes, gets, shard_searches }
+}
