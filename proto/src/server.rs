@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use tonic::body::Body;
-use tonic::codec::{Codec, CompressionEncoding};
+use tonic::codec::Codec;
 use tonic::server::{Grpc, NamedService, UnaryService};
 use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
@@ -32,7 +32,6 @@ pub trait Dispatch: Send + Sync + 'static {
 
 #[derive(Clone, Copy)]
 struct Options {
-    compression: Option<CompressionEncoding>,
     request_bytes_max: usize,
     response_bytes_max: usize,
 }
@@ -47,15 +46,8 @@ impl<S> Server<S> {
     pub(crate) fn new(handlers: S) -> Self {
         Self {
             handlers: Arc::new(handlers),
-            options: Options { compression: None, request_bytes_max: 4 << 20, response_bytes_max: usize::MAX },
+            options: Options { request_bytes_max: 4 << 20, response_bytes_max: usize::MAX },
         }
-    }
-
-    /// Compresses the responses to clients that accept this encoding.
-    #[must_use]
-    pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-        self.options.compression = Some(encoding);
-        self
     }
 
     /// Limits the size of a request.
@@ -152,9 +144,8 @@ impl Call {
     }
 
     fn grpc<C: Codec>(&self, codec: C) -> Grpc<C> {
-        let Options { compression, request_bytes_max, response_bytes_max } = self.options;
-        let grpc = Grpc::new(codec).max_decoding_message_size(request_bytes_max).max_encoding_message_size(response_bytes_max);
-        compression.into_iter().fold(grpc, Grpc::send_compressed)
+        let Options { request_bytes_max, response_bytes_max } = self.options;
+        Grpc::new(codec).max_decoding_message_size(request_bytes_max).max_encoding_message_size(response_bytes_max)
     }
 }
 

@@ -53,11 +53,6 @@ macro_rules! service {
             }
 
             #[must_use]
-            pub fn accept_compressed(self, encoding: tonic::codec::CompressionEncoding) -> Self {
-                Self(self.0.accept_compressed(encoding))
-            }
-
-            #[must_use]
             pub fn max_decoding_message_size(self, bytes: usize) -> Self {
                 Self(self.0.max_decoding_message_size(bytes))
             }

@@ -178,18 +178,10 @@ pub struct Beat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum RaftKind {
-    Append = 0,
+    Unspecified = 0,
     Vote = 1,
-    Snapshot = 2,
-    /// APPEND and SNAPSHOT from feature level 2 on. A level 1 node rejects them, because it would apply the same entries differently.
-    Append2 = 3,
-    Snapshot2 = 4,
-    /// Likewise from feature level 3 on.
-    Append3 = 5,
-    Snapshot3 = 6,
-    /// From feature level 5 on. A node that knows these also reads `feature_level`, so later levels need no new kinds.
-    Append5 = 7,
-    Snapshot5 = 8,
+    Append = 7,
+    Snapshot = 8,
 }
 impl RaftKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -198,29 +190,19 @@ impl RaftKind {
     /// (if the ProtoBuf definition does not change) and safe for programmatic use.
     pub fn as_str_name(&self) -> &'static str {
         match self {
-            Self::Append => "APPEND",
+            Self::Unspecified => "UNSPECIFIED",
             Self::Vote => "VOTE",
+            Self::Append => "APPEND",
             Self::Snapshot => "SNAPSHOT",
-            Self::Append2 => "APPEND_2",
-            Self::Snapshot2 => "SNAPSHOT_2",
-            Self::Append3 => "APPEND_3",
-            Self::Snapshot3 => "SNAPSHOT_3",
-            Self::Append5 => "APPEND_5",
-            Self::Snapshot5 => "SNAPSHOT_5",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
     pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
         match value {
-            "APPEND" => Some(Self::Append),
+            "UNSPECIFIED" => Some(Self::Unspecified),
             "VOTE" => Some(Self::Vote),
+            "APPEND" => Some(Self::Append),
             "SNAPSHOT" => Some(Self::Snapshot),
-            "APPEND_2" => Some(Self::Append2),
-            "SNAPSHOT_2" => Some(Self::Snapshot2),
-            "APPEND_3" => Some(Self::Append3),
-            "SNAPSHOT_3" => Some(Self::Snapshot3),
-            "APPEND_5" => Some(Self::Append5),
-            "SNAPSHOT_5" => Some(Self::Snapshot5),
             _ => None,
         }
     }

@@ -11,7 +11,7 @@ pub struct DescribeClusterResponse {
     /// The addresses at which the cluster's nodes reach each other.
     #[prost(string, repeated, tag = "3")]
     pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// The feature level of the cluster. Releases before level 11 leave it 0.
+    /// The feature level of the cluster.
     #[prost(uint32, tag = "4")]
     pub feature_level: u32,
 }
@@ -25,7 +25,7 @@ pub struct DescribeIndexRequest {
     /// The user who starts a replication, as JSON. It must have the role on the leader.
     #[prost(bytes = "bytes", tag = "3")]
     pub user: ::prost::bytes::Bytes,
-    /// The feature level of the caller's cluster, which must be able to use the mapping. Releases before level 11 leave it 0.
+    /// The feature level of the caller's cluster, which must be able to use the mapping.
     #[prost(uint32, tag = "4")]
     pub feature_level: u32,
     /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
@@ -50,7 +50,7 @@ pub struct DescribeIndexResponse {
     /// The lifecycle policy that manages the index; empty when none does.
     #[prost(string, tag = "6")]
     pub policy: ::prost::alloc::string::String,
-    /// Names the cluster state that this was read from, in JSON. Empty below feature level 11.
+    /// Names the cluster state that this was read from, in JSON.
     #[prost(bytes = "bytes", tag = "7")]
     pub position: ::prost::bytes::Bytes,
 }
@@ -77,7 +77,7 @@ pub struct BeginRequest {
     /// Whether the lease covers all retained history, not only the operations after the commit.
     #[prost(bool, tag = "4")]
     pub whole_log: bool,
-    /// The feature level of the target's cluster, which must be able to read the files. Releases before level 10 leave it 0.
+    /// The feature level of the target's cluster, which must be able to read the files.
     #[prost(uint32, tag = "5")]
     pub feature_level: u32,
 }
@@ -103,7 +103,7 @@ pub struct BeginResponse {
     /// The retention leases as JSON.
     #[prost(bytes = "bytes", tag = "7")]
     pub leases: ::prost::bytes::Bytes,
-    /// The size of the retained translog, if the whole log was asked for. Release 0.12 does not send it.
+    /// The size of the retained translog, if the whole log was asked for.
     #[prost(uint64, tag = "8")]
     pub log_bytes: u64,
 }
@@ -209,11 +209,10 @@ pub struct ReadOperationsResponse {
     /// Only in a stream: the follower's retention lease is up to date, so this response calls for no renewal.
     #[prost(bool, tag = "10")]
     pub lease_is_fresh: bool,
-    /// The incarnation of the leader's cluster; 0 below feature level 11.
+    /// The incarnation of the leader's cluster.
     #[prost(uint64, tag = "11")]
     pub incarnation: u64,
-    /// Only if bytes_max is 0 and it is above the checkpoint: clients may have been told of the operations up to here. Releases before 0.11
-    /// omit it.
+    /// Only if bytes_max is 0 and it is above the checkpoint: clients may have been told of the operations up to here.
     #[prost(int64, optional, tag = "12")]
     pub acknowledged: ::core::option::Option<i64>,
 }
@@ -239,7 +238,7 @@ pub struct FollowRequest {
     /// In the first message only: after a response with omit_heartbeats, the follower waits two minutes and more for the next.
     #[prost(bool, tag = "7")]
     pub accepts_silence: bool,
-    /// In the first message only: the id of the incarnation of the follower's cluster; 0 below feature level 11.
+    /// In the first message only: the id of the incarnation of the follower's cluster.
     #[prost(fixed64, tag = "8")]
     pub incarnation: u64,
 }
@@ -384,7 +383,7 @@ pub struct WatchIndicesRequest {
     /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
     #[prost(bytes = "bytes", tag = "8")]
     pub position: ::prost::bytes::Bytes,
-    /// The feature level of the caller's cluster; 0 from a release that does not tell it. Templates that need more are left out.
+    /// The feature level of the caller's cluster. Templates that need more are left out.
     #[prost(uint32, tag = "20")]
     pub feature_level: u32,
 }
@@ -405,7 +404,7 @@ pub struct WatchIndicesResponse {
     /// The ingest pipelines, stored scripts and lifecycle policies, as JSON, if the request asked for them.
     #[prost(bytes = "bytes", tag = "6")]
     pub definitions: ::prost::bytes::Bytes,
-    /// Names the cluster state that this was read from, in JSON. Empty below feature level 11.
+    /// Names the cluster state that this was read from, in JSON.
     #[prost(bytes = "bytes", tag = "7")]
     pub position: ::prost::bytes::Bytes,
 }
@@ -426,7 +425,7 @@ pub struct WatchedIndex {
     #[prost(string, tag = "6")]
     pub leader_cluster: ::prost::alloc::string::String,
     /// Only if the current state was asked for: its aliases, those that it is the write index of, and the UUID of the index that it was
-    /// resized from. Releases before feature level 11 leave them empty.
+    /// resized from.
     #[prost(string, repeated, tag = "7")]
     pub aliases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(string, repeated, tag = "8")]
@@ -448,7 +447,7 @@ pub struct PinSearcherResponse {
     pub checkpoint: i64,
     #[prost(string, tag = "3")]
     pub history_id: ::prost::alloc::string::String,
-    /// Whether `by_murmur` may be asked for. From feature level 13.
+    /// Whether `by_murmur` may be asked for. Release 0.13 asks only if this is set.
     #[prost(bool, tag = "4")]
     pub knows_murmur: bool,
 }
@@ -507,7 +506,7 @@ pub struct CompareHistoryResponse {
     /// Whether the histories diverge only because of a fork: an index was promoted elsewhere, and this shard has adopted its history.
     #[prost(bool, tag = "3")]
     pub forked: bool,
-    /// The lineage of this shard's translog as JSON, if its history is not the copy's. Releases before feature level 6 leave it empty.
+    /// The lineage of this shard's translog as JSON, if its history is not the copy's.
     #[prost(bytes = "bytes", tag = "4")]
     pub lineage: ::prost::bytes::Bytes,
 }

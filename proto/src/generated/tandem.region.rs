@@ -18,7 +18,7 @@ pub struct TakeMomentRequest {
     pub known: ::prost::alloc::vec::Vec<KnownIndex>,
     #[prost(enumeration = "take_moment_request::Purpose", tag = "6")]
     pub purpose: i32,
-    /// The feature level of the caller's cluster, which must be able to use the mappings. Releases before level 11 leave it 0.
+    /// The feature level of the caller's cluster, which must be able to use the mappings.
     #[prost(uint32, tag = "7")]
     pub feature_level: u32,
     /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
@@ -88,10 +88,10 @@ pub struct TakeMomentResponse {
     /// How often the group has been promoted, as far as this cluster knows.
     #[prost(uint64, tag = "3")]
     pub promotions: u64,
-    /// The feature level of this cluster; zero before level 11.
+    /// The feature level of this cluster.
     #[prost(uint32, tag = "24")]
     pub leader_level: u32,
-    /// For CHECK: the group's `alone_after` and when it was set, in JSON; empty if it never was, or if the caller is below feature level 11.
+    /// For CHECK: the group's `alone_after` and when it was set, in JSON; empty if it never was.
     #[prost(bytes = "bytes", tag = "30")]
     pub alone_after: ::prost::bytes::Bytes,
     /// The wall clock of the cluster that took the moment. Only a label.
@@ -161,7 +161,7 @@ pub struct WatchGroupRequest {
     /// The indices of that response that the caller could not take, or whose aliases wait until it has caught up.
     #[prost(string, repeated, tag = "7")]
     pub unfollowed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// The feature level of the caller's cluster, which must be able to use the mappings. Releases before level 11 leave it 0.
+    /// The feature level of the caller's cluster, which must be able to use the mappings.
     #[prost(uint32, tag = "8")]
     pub feature_level: u32,
     /// A state of the called cluster that the caller has taken metadata from, in JSON. A cluster that does not descend from it refuses.
@@ -172,7 +172,7 @@ pub struct WatchGroupRequest {
     pub is_secured: bool,
     #[prost(map = "string, string", tag = "17")]
     pub known_definitions: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
-    /// The id of the incarnation of the caller's cluster; 0 below feature level 11.
+    /// The id of the incarnation of the caller's cluster.
     #[prost(fixed64, tag = "24")]
     pub incarnation: u64,
 }
@@ -185,10 +185,10 @@ pub struct WatchGroupResponse {
     /// The version of the cluster state that all of this response was read from.
     #[prost(uint64, tag = "3")]
     pub version: u64,
-    /// The group's `alone_after` and when it was set, in JSON; empty if it never was, or if the caller is below feature level 11.
+    /// The group's `alone_after` and when it was set, in JSON; empty if it never was.
     #[prost(bytes = "bytes", tag = "24")]
     pub alone_after: ::prost::bytes::Bytes,
-    /// The prefixes of this cluster's rehearsals, reports and schedules; empty if the caller is below feature level 11.
+    /// The prefixes of this cluster's rehearsals, reports and schedules.
     #[prost(string, repeated, tag = "25")]
     pub rehearsal_prefixes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// Never zero. If it equals `seen`, nothing has changed and the fields below are empty.
@@ -200,7 +200,7 @@ pub struct WatchGroupResponse {
     /// The UUIDs of the caller's own indices that this cluster follows.
     #[prost(string, repeated, tag = "6")]
     pub followed_from_caller: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Names the cluster state that this was read from, in JSON. Empty below feature level 11.
+    /// Names the cluster state that this was read from, in JSON.
     #[prost(bytes = "bytes", tag = "7")]
     pub position: ::prost::bytes::Bytes,
     /// For a group with the option `standby`: the definitions of the kinds whose digests differ from the caller's, in JSON.
@@ -274,7 +274,7 @@ pub struct ForwardRequest {
     /// How often the group has been promoted, as far as the caller knows.
     #[prost(uint64, tag = "4")]
     pub promotions: u64,
-    /// The user who has signed in at a standby, as JSON. Empty from other followers, without security, and from release 0.11.
+    /// The user who has signed in at a standby, as JSON. Empty from other followers, and without security.
     #[prost(bytes = "bytes", tag = "5")]
     pub user: ::prost::bytes::Bytes,
     /// With a write that has no items: the report of a delete or update by query, as JSON.

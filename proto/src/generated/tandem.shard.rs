@@ -21,10 +21,10 @@ pub struct WriteRequest {
     /// Whether these are single-document updates, whose results go through the index's ingest pipelines.
     #[prost(bool, tag = "8")]
     pub pipes_updates: bool,
-    /// The follower clusters to wait for besides the synchronous ones. Sent only at feature level 5.
+    /// The follower clusters to wait for besides the synchronous ones.
     #[prost(string, repeated, tag = "9")]
     pub wait_for_followers: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// How many shard bulks the client's request has. Their responses share its memory. Releases before 0.10.3 leave it out and ignore it.
+    /// How many shard bulks the client's request has. Their responses share its memory.
     #[prost(uint32, tag = "10")]
     pub shard_bulks: u32,
     /// Rises from 1 with each retry of these operation ids. 0.13 leaves it out and ignores it.
@@ -229,7 +229,7 @@ pub struct GetRequest {
     pub refresh: bool,
     #[prost(bool, tag = "6")]
     pub linearizable: bool,
-    /// What the user's roles hide, as JSON; empty for nothing. Sent only at feature level 4.
+    /// What the user's roles hide, as JSON; empty for nothing.
     #[prost(bytes = "bytes", tag = "7")]
     pub restriction: ::prost::bytes::Bytes,
 }

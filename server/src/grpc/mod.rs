@@ -37,7 +37,6 @@ use tandem_proto::region::RegionServer;
 use tandem_proto::shard::RemoteSearchServer;
 use tandem_proto::shard::ShardServer;
 use tandem_rest::Dispatcher;
-use tonic::codec::CompressionEncoding;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
 use tonic::{Request, Response, Status};
@@ -68,15 +67,12 @@ pub(crate) async fn serve(
     let enrolment = EnrolmentServer::new(enrolment::EnrolmentHandlers { services: services.clone(), inviter })
         .max_decoding_message_size(enrolment::MESSAGE_BYTES_MAX);
     let history = HistoryServer::new(history::HistoryHandlers { services: services.clone(), stopping: stopping.clone() })
-        // For nodes of 0.10 that ask for it. Later ones get Zstandard.
-        .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let shard = ShardServer::new(shard::ShardHandlers { services: services.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let search = RemoteSearchServer::new(remote_search::RemoteSearchHandlers { services: services.clone() })
-        .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let region = RegionServer::new(region::RegionHandlers { services: services.clone(), dispatcher })

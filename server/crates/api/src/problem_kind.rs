@@ -164,8 +164,6 @@ table! {
     Revoked = "revoked".public().cause();
     StandbyCloned = "standby_cloned".public();
     FollowerReplaced = "follower_replaced".doctor(Warning);
-    UpgradePending = "upgrade_pending".public();
-    UsersUnchecked = "users_unchecked".public();
 
     // Missing evidence
     NoEvidence = "no_evidence".transient();

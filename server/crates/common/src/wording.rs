@@ -1,4 +1,4 @@
-//! Rewords reasons for people.
+//! The words for people: what a replication group is called, and plain forms of OpenSearch's reasons.
 //!
 //! Some reasons have the form of OpenSearch, with the names of Java classes, because clients and the release before read them. They stay as
 //! they are in JSON. Text for people goes through [`plain`], as that of the console goes through `failure` in `web/src/lib/format.js`.
@@ -14,14 +14,17 @@ pub fn group_label(name: &str) -> String {
     if name == PAIR_GROUP { "the pair".to_owned() } else { format!("the group {name}") }
 }
 
-/// Rewords a text of the routes that a pair shares with other replication groups. Nothing may decide by the result.
-pub fn as_pair(text: &str) -> String {
-    let phrases = ["the replication group", "replication group", "the group", "group"];
-    let text = text.replace(&format!("no replication group [{PAIR_GROUP}]"), "no pair");
-    phrases.iter().fold(text, |text, phrase| text.replace(&format!("{phrase} [{PAIR_GROUP}]"), "the pair"))
+/// Names a replication group in a message: `the pair`, or `replication group [name]`.
+pub fn named_group(name: &str) -> String {
+    named_group_as("replication group", name)
 }
 
-/// Rewords each such reason in `text`. Nothing may decide by the result.
+/// As [`named_group`], with another `noun` before the name of a group that is not the pair.
+pub fn named_group_as(noun: &str, name: &str) -> String {
+    if name == PAIR_GROUP { "the pair".to_owned() } else { format!("{noun} [{name}]") }
+}
+
+/// Rewords each reason of OpenSearch's form in `text`. Nothing may decide by the result.
 pub fn plain(text: &str) -> String {
     let text = reworded(text, AUTOMATIC, |before, after| {
         let (error, rest) = error_of_shard(after).unwrap_or(("", after));
@@ -61,6 +64,14 @@ fn error_of_shard(text: &str) -> Option<(&str, &str)> {
 mod tests {
     use super::*;
     use crate::Error;
+
+    #[test]
+    fn only_the_group_that_protect_makes_is_the_pair() {
+        assert_eq!(named_group(PAIR_GROUP), "the pair");
+        assert_eq!(named_group("shop"), "replication group [shop]");
+        assert_eq!(named_group_as("the group", PAIR_GROUP), "the pair");
+        assert_eq!(named_group_as("the group", "shop"), "the group [shop]");
+    }
 
     #[test]
     fn the_forms_of_opensearch_become_sentences_wherever_they_stand() {

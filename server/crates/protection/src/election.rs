@@ -35,7 +35,7 @@ pub struct Report {
     pub would_take_over: bool,
     /// Why the last promotion or rejoin failed.
     pub failure: Option<String>,
-    /// For how long such steps have failed without a success. Nodes of earlier releases omit it.
+    /// For how long such steps have failed without a success.
     pub failing_for: Duration,
     /// Why voters refuse this cluster because of a copy, by UUID.
     pub objections: BTreeMap<String, Objection>,
@@ -45,7 +45,7 @@ pub struct Report {
     pub is_copy: bool,
     /// Whether the record names it as the holder, although it has missed the election.
     pub is_stranger: bool,
-    /// How long ago the last request was sent to which the witness knew no newer record. Nodes of earlier releases omit it.
+    /// How long ago the last request was sent to which the witness knew no newer record.
     pub witness_answer_age: Option<Duration>,
 }
 

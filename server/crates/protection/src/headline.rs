@@ -178,8 +178,6 @@ impl<'a> Story<'a> {
             Some((Phase::FailedOver, format!("{took_over} {}.", lost.message)))
         } else if former.lacks_primaries() {
             Some((Phase::Rejoining, format!("{took_over} {standby} rejoins when its shards have started.")))
-        } else if !former.reports_failed_rejoin {
-            Some((Phase::Rejoining, format!("{standby} is rejoining. {took_over} If this stays, run `tandem doctor` at {standby}.")))
         } else {
             Some((Phase::Rejoining, format!("{standby} is rejoining. {took_over} {}", self.to_do())))
         }

@@ -40,8 +40,6 @@ pub enum PeerAnswer {
     Revoked,
     /// It answers, but gives no report.
     NoReport(String),
-    /// It has nodes of a release that cannot report.
-    NotUpgraded,
 }
 
 /// One cluster of the pair.
@@ -307,26 +305,6 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                         format!("Do not fail over to {here}. Stop it and wipe its disks, or pair it again with `tandem protect`.")
                     };
                     list.add(Critical, ProblemKind::Revoked, &message, &advice);
-                }
-                PeerAnswer::NotUpgraded => {
-                    let message = format!("{other} cannot report its status, because it has nodes of an earlier release");
-                    list.add(
-                        Unknown,
-                        ProblemKind::UpgradePending,
-                        &message,
-                        "Finish the upgrade. Until then, go by `tandem replication readiness` at the standby.",
-                    );
-                    if state.security.is_some() && group.options.forward_writes {
-                        let message = format!(
-                            "until {other} is upgraded, a deleted user or an old password can write through a standby that is paused or behind"
-                        );
-                        list.add(
-                            Warning,
-                            ProblemKind::UsersUnchecked,
-                            &message,
-                            "Finish the upgrade. Until then, do not leave replication paused.",
-                        );
-                    }
                 }
                 PeerAnswer::NoReport(why) => {
                     let advice = format!("Run `tandem doctor` at {other}.");

@@ -17,7 +17,7 @@ pub struct Trials {
     pub age: Duration,
     /// How many there were.
     pub count: usize,
-    /// Whether the leader has run all that it had to. One of an earlier release, or OpenSearch, runs none.
+    /// Whether the leader has run all that it had to. OpenSearch runs none.
     pub is_compared: bool,
     /// Those that fail here and not on the leader, by kind and subject.
     pub failed: Vec<FailedTrial>,

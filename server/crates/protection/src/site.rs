@@ -11,7 +11,6 @@ use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
 use tandem_api::problem::{Problem, ProblemKind};
 use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent, PAIR_GROUP};
 use tandem_api::text::{counted, quoted};
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::groups::{Group, HELD_PREFIX};
 use tandem_state::operations::Kind;
@@ -52,7 +51,7 @@ pub struct SiteReport {
     /// Whether, after a switchover, it holds writes until the other cluster is in sync.
     #[serde(default)]
     pub(crate) holds_writes: bool,
-    /// Whether it would report a rejoin that keeps failing, as release 0.12 does not.
+    /// Always set. Without it, release 0.13 takes this cluster for one that does not report a rejoin that keeps failing.
     #[serde(default)]
     pub(crate) reports_failed_rejoin: bool,
     /// On a standby that copies: how much of its shards it has.
@@ -150,7 +149,7 @@ pub fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, arch
             .splits_with(&group.peer)
             .any(|(_, split)| split.is_promoted_here && split.group() == Some(&group.name) && !split.has_ended(state)),
         holds_writes: state.members_of(group).iter().any(|index| state.held_after_switchover(index, seen.now_millis).is_some()),
-        reports_failed_rejoin: state.feature_level >= feature_level::REPLACED_LEADERS,
+        reports_failed_rejoin: true,
         copied_percent: copied_percent(state, group, seen),
         is_copy_interrupted: seen.streams.values().any(|stream| stream.copy_failure.is_some()),
         holds_lease: assessment.leadership == Leadership::Leading && state.has_automatic_failover(group) && !is_forced,

@@ -78,7 +78,7 @@ impl Group {
         self.status.indices.contains_key(index)
     }
 
-    /// The problems of its assessment. Release 0.11 gives none.
+    /// The problems of its assessment.
     pub fn problems(&self) -> &[Problem] {
         self.status.tandem.protection.as_ref().map_or(&[], |protection| &protection.problems)
     }

@@ -1,14 +1,13 @@
-//! Asks a cluster of any release for the status of its pair.
+//! Asks a cluster for the status of its pair.
 
 use super::API;
 use crate::client::{Client, decode};
-use crate::problem::ProblemKind;
 use crate::protection::{Phase, ProtectionStatus};
 use crate::replication::{ReplicationState, StatusJson};
 use tandem_common::Result;
 
 impl ProtectionStatus {
-    /// Fetches the status; `None` from release 0.11.
+    /// Fetches the status; `None` from a server without this route, such as OpenSearch.
     ///
     /// # Errors
     /// The request fails.
@@ -16,7 +15,7 @@ impl ProtectionStatus {
     pub async fn fetch(client: &dyn Client) -> Result<Option<ProtectionStatus>> {
         let path = format!("{API}/_protection/_status");
         let body = client.fetch("GET", &path, None).await?;
-        // Release 0.11 takes `_protection` for the name of an index.
+        // Such a server takes `_protection` for the name of an index.
         if decode::<StatusJson>(&path, &body).is_ok_and(|index| index.status == ReplicationState::NotInProgress) {
             return Ok(None);
         }
@@ -29,11 +28,6 @@ impl ProtectionStatus {
     /// The request fails.
     pub async fn fetch_if_paired(client: &dyn Client) -> Result<Option<Self>> {
         Ok(Self::fetch(client).await?.filter(|status| status.group.is_some()))
-    }
-
-    /// Whether the state is unknown because the other cluster still runs release 0.11.
-    pub fn awaits_upgrade(&self) -> bool {
-        self.problems.first().is_some_and(|worst| worst.kind == ProblemKind::UpgradePending)
     }
 
     /// Whether the pair is in a phase of its normal recovery, in which writes are taken or only paused.

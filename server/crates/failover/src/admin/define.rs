@@ -9,14 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::publish::await_applied;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
-use tandem_common::settings::{SettingValue, Settings};
-use tandem_common::{Context, Error, Result, feature_level, log};
+use tandem_common::wording::named_group;
+use tandem_common::{Context, Error, Result, log};
 use tandem_following::rules::{self, RuleRequest};
 use tandem_following::{CcrServices, Source, overrides, roles};
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
-use tandem_state::command::{Command, FenceRelease, UpdateClusterSettings};
+use tandem_state::command::{Command, FenceRelease};
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::{FollowRule, resolve};
 
@@ -114,13 +113,6 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
 
-    if group.options.refuse_stale_reads && state.feature_level.min(leader.leader_level) < feature_level::PAIR_OPERATIONS {
-        return Err(Error::illegal_argument("[refuse_stale_reads] cannot be used until all nodes of both clusters are upgraded"));
-    }
-    if group.options.refuse_writes_if_replaced && state.feature_level.min(leader.leader_level) < feature_level::REPLACED_LEADERS {
-        return Err(Error::illegal_argument("[refuse_writes_if_replaced] cannot be used until all nodes of both clusters are upgraded"));
-    }
-
     if extent == Extent::Whole {
         group.options.alone_after = alone_after::of_definition(services, &state, &group, requested, &leader).await?;
     }
@@ -137,18 +129,12 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     if group.options.standby {
         standby::check_cluster(services, &state, &group.peer)?;
         if followed.is_some_and(|followed| followed.is_paused() && !followed.options.standby) {
-            return Err(Error::illegal_argument(format!("resume replication group [{}] before it gets the option [standby]", group.name)));
+            return Err(Error::illegal_argument(format!("resume {} before it gets the option [standby]", named_group(&group.name))));
         }
     }
 
     let mut replaced = Vec::new();
-    let has_other_connection = followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
-    if followed
-        .is_some_and(|followed| has_other_connection && followed.peer.uuid != group.peer.uuid && !state.followers_of(followed).is_empty())
-    {
-        state.require_feature_level(feature_level::THIRD_REGIONS, "following another cluster with a group that has members")?;
-    }
-    let moves_members = has_other_connection && state.feature_level >= feature_level::THIRD_REGIONS;
+    let moves_members = followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
     let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), moves_members, ..PutGroup::default() };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
         // The command moves the members before it applies the plan, so the plan must see them moved.
@@ -170,12 +156,9 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     }
 
     let resynced = put.resynced().cloned().collect();
-    if lifts_read_only && state.feature_level >= feature_level::PAIR_OPERATIONS {
+    if lifts_read_only {
         let stored = submit(services, context, GroupCommand::Put(PutGroup { lifts_read_only, ..put })).await?;
         await_applied(services, context, &stored).await;
-    } else if lifts_read_only {
-        submit(services, context, GroupCommand::Put(put)).await?;
-        lift_read_only(services, context).await?;
     } else {
         publish(services, context, GroupCommand::Put(put)).await?;
     }
@@ -192,14 +175,6 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         election::configure(services, context, &group.name, group.options.failover.clone()).await?;
     }
     Ok(Joined { resynced, retired, replaced })
-}
-
-async fn lift_read_only(services: &CcrServices, context: &Context) -> Result<()> {
-    let reset = Settings::from_iter([(CLUSTER_READ_ONLY.key.to_owned(), SettingValue::Null)]);
-    let update = UpdateClusterSettings { persistent: reset.clone(), transient: reset };
-    let state = services.cluster.submit(context, Command::UpdateClusterSettings(update)).await?;
-    await_applied(services, context, &state).await;
-    Ok(())
 }
 
 /// Validates a request, and returns its group. Pure.
@@ -277,15 +252,11 @@ fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentRes
     let name = &group.name;
     let other = &leader.cluster_name;
     if leader.follows_caller {
-        return Err(Error::illegal_argument(format!(
-            "cluster [{other}] follows replication group [{name}] of this cluster; promote it there first"
-        )));
+        return Err(Error::illegal_argument(format!("cluster [{other}] follows {} of this cluster; promote it there first", named_group(name))));
     }
     if before.is_some_and(|before| !before.is_followed() && before.promotions > leader.promotions) {
-        return Err(Error::illegal_argument(format!(
-            "replication group [{name}] was promoted here, so following [{other}] would drop what was written since. To fail back, put the \
-             group on [{other}]. To give up those writes, delete the group here first"
-        )));
+        return Err(Error::illegal_argument(format!("{} was promoted here, so following [{other}] would drop what was written since. To fail back, put the \
+             group on [{other}]. To give up those writes, delete the group here first", named_group(name))));
     }
     Ok(())
 }
@@ -304,10 +275,8 @@ async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: 
     }
     let name = &wanted.name;
     let there = &wanted.peer.name;
-    Err(Error::illegal_argument(format!(
-        "cluster [{there}] is not the one that replication group [{name}] has followed, and has none of its indices. If it was rebuilt, \
-         promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there"
-    )))
+    Err(Error::illegal_argument(format!("cluster [{there}] is not the one that {} has followed, and has none of its indices. If it was rebuilt, \
+         promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there", named_group(name))))
 }
 
 /// Deletes a group. Its indices remain, and followers continue to replicate individually.
@@ -331,11 +300,8 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
         Command::Group(Box::new(deletion.clone())).check_fences(&state)?;
         tell(services, context, group, Purpose::Withdraw).await?;
     } else if group.options.synchronous {
-        return Err(Error::illegal_argument(format!(
-            "cluster [{}] counts on having every acknowledged write of replication group [{name}]; delete the group there, or set \
-             [accept_data_loss=true]",
-            group.peer.name
-        )));
+        return Err(Error::illegal_argument(format!("cluster [{}] counts on having every acknowledged write of {}; delete the group there, or set \
+             [accept_data_loss=true]", group.peer.name, named_group(name))));
     }
 
     submit(services, context, deletion).await?;

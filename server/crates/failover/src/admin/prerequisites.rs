@@ -76,7 +76,7 @@ async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> 
     missing
 }
 
-/// Returns the cluster that a connection reaches, and its feature level.
+/// Returns the cluster that a connection reaches.
 async fn reach(services: &CcrServices, alias: &str) -> Result<Peer> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
     peers::identify(services, &remote, IDENTIFY_LIMIT).await

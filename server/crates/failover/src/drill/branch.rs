@@ -5,6 +5,7 @@ use tandem_action::admin::create_index;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY_ALLOW_DELETE, NUMBER_OF_REPLICAS, NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS, scope_of,
 };
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, SettingScope, Settings};
 use tandem_indices::ShardKey;
 use tandem_state::alter::is_staged;
@@ -91,7 +92,7 @@ pub(super) fn plan(
 
     contents.indices = indices.len();
     if indices.is_empty() {
-        return Err(Error::ShardNotReady { reason: format!("replication group [{}] has no index to branch", group.name) });
+        return Err(Error::ShardNotReady { reason: format!("{} has no index to branch", named_group(&group.name)) });
     }
     Ok(Branch { id: rehearsal.id.clone(), indices, highest_op_term: PrimaryTerm(0), contents })
 }

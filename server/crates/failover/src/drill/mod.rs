@@ -19,6 +19,7 @@ use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::workflow;
 use tandem_common::env::clock;
+use tandem_common::wording::named_group;
 use tandem_common::{Action, Context, Error, Result, Subject, ids};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access;
@@ -87,7 +88,7 @@ pub async fn open(services: &CcrServices, context: &Context, group: &str, reques
 #[tandem_common::boxed]
 pub async fn end(services: &CcrServices, context: &Context, group: &str) -> Result<Arc<Rehearsal>> {
     let state = services.cluster.read_index(context).await?;
-    let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] has no open drill") };
+    let none = || Error::ResourceNotFound { reason: format!("{} has no open drill", named_group(group)) };
     let rehearsal = state.rehearsals.running().find(|one| one.group == group).ok_or_else(none)?;
     require(services, context, &rehearsal.terms)?;
     let id = rehearsal.id.clone();
@@ -147,9 +148,7 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
     }
 
     if !group::leader_takes_part(services, &group) {
-        return Err(Error::illegal_argument(format!(
-            "replication group [{name}] has no consistent points, because its leader is read over REST"
-        )));
+        return Err(Error::illegal_argument(format!("{} has no consistent points, because its leader is read over REST", named_group(name))));
     }
     if !prefix.is_empty() && leader_uses(services, &group, &prefix).await {
         return Err(Error::illegal_argument(format!("the prefix [{prefix}] collides with an index of the leader; choose another")));

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::ask;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, NodeId, PrimaryTerm, Result, SeqNo, join_all};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
@@ -70,7 +71,7 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, re
 async fn current(services: &CcrServices, name: &str) -> Result<Arc<ConsistentPoint>> {
     let state = services.cluster.state();
     let group = state.followed_group(name)?;
-    let mut failure = Error::ShardNotReady { reason: format!("replication group [{name}] has no consistent point yet") };
+    let mut failure = Error::ShardNotReady { reason: format!("{} has no consistent point yet", named_group(name)) };
     if !group.may_hold_back() && !group.is_paused() {
         match leader_calls::take_moment(services, &state, group, POINT_LIMIT).await {
             Ok(taken) => {

@@ -5,6 +5,7 @@ use serde_json::Value;
 use std::time::Duration;
 use tandem_action::snapshots::policies;
 use tandem_common::env::clock;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result, ids, log};
 use tandem_following::CcrServices;
 use tandem_state::command::rehearsals::RehearsalCommand;
@@ -69,7 +70,7 @@ pub async fn put_schedule(
 #[tandem_common::boxed]
 pub async fn delete_schedule(services: &CcrServices, context: &Context, group: &str) -> Result<()> {
     let state = services.cluster.state();
-    let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] has no schedule of drills") };
+    let none = || Error::ResourceNotFound { reason: format!("{} has no schedule of drills", named_group(group)) };
     require(services, context, &state.rehearsals.schedules.get(group).ok_or_else(none)?.terms)?;
     announce(services, context, RehearsalCommand::Schedule(group.to_owned(), None)).await
 }

@@ -22,7 +22,7 @@ use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_TRUSTED};
-use tandem_common::{Error, Reconciler, Result, Settings, feature_level, log};
+use tandem_common::{Error, Reconciler, Result, Settings, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::known_remotes::UpdateRemotes;
@@ -143,8 +143,8 @@ pub(super) fn start(services: &CcrServices) {
 
 async fn keep_announcing(services: CcrServices, peer: Peer) {
     loop {
-        let is_due = services.cluster.manager_term().is_some() && services.cluster.state().feature_level >= feature_level::PAIR_OPERATIONS;
-        if is_due && let Err(error) = announce(&services, &peer).await {
+        let is_manager = services.cluster.manager_term().is_some();
+        if is_manager && let Err(error) = announce(&services, &peer).await {
             log::debug!(cluster = peer.name, %error, "addresses and CAs were not exchanged");
         }
         clock::sleep(INTERVAL).await;
@@ -158,13 +158,7 @@ async fn announce(services: &CcrServices, peer: &Peer) -> Result<()> {
         None => peers::connection_to(services, peer, COMMIT_TIMEOUT).await?,
     };
 
-    let described = peers::describe(&remote, COMMIT_TIMEOUT * 4).await?;
-    // A cluster of an earlier release announces nothing, so only its addresses are learned.
-    let theirs = if described.feature_level >= feature_level::PAIR_OPERATIONS {
-        calls::exchange(&remote, &Call::Announce(own_announcement(services, peer)), COMMIT_TIMEOUT * 2).await?
-    } else {
-        Announcement { cluster_uuid: described.cluster_uuid, addresses: described.addresses, ..Announcement::default() }
-    };
+    let theirs = calls::exchange(&remote, &Call::Announce(own_announcement(services, peer)), COMMIT_TIMEOUT * 2).await?;
     let theirs = checked(services, &peer.uuid, theirs)?;
 
     let state = services.cluster.state();

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::certificates::{self, NodeCertificates};
-use tandem_common::{Context, Error, NodeId, Result, feature_level, log, poll_until, wait_until};
+use tandem_common::{Context, Error, NodeId, Result, log, poll_until, wait_until};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::ca_rotation::{CaRotation, RotationStep};
@@ -40,7 +40,6 @@ pub struct RotationRequest {
 /// The cluster has no generated CA; the step is out of order; a node or another cluster has not confirmed in time.
 #[tandem_common::boxed]
 pub async fn rotate_ca(services: &CcrServices, request: RotationRequest) -> Result<String> {
-    services.cluster.state().require_feature_level(feature_level::CA_ROTATION, "the rotation of the CA")?;
     ask_manager(services, &background(STEP_TIMEOUT), TakeRotationStep(request)).await
 }
 

@@ -26,26 +26,25 @@ pub(super) enum Call {
     Voter(Request),
     /// For a witness: whether it would vote for the caller.
     Probe,
-    /// For the other cluster of this group: whether it leads, once that differs from the last answer. Needs feature level 12.
+    /// For the other cluster of this group: whether it leads, once that differs from the last answer.
     WatchPeer(String, Option<PeerView>),
-    /// For a witness: the lease under the record with this id. The flag says whether the caller was in sync. Needs feature level 12.
+    /// For a witness: the lease under the record with this id. The flag says whether the caller was in sync.
     WatchLease(String, bool),
-    /// As `WatchPeer`, from a cluster that follows the group. Needs feature level 13.
+    /// As `WatchPeer`, from a cluster that follows the group.
     WatchLeader(String, Option<PeerView>),
-    /// For a witness: how long ago it has renewed the caller's own lease under the record with this id. Needs feature level 13.
+    /// For a witness: how long ago it has renewed the caller's own lease under the record with this id.
     RenewalAge(String),
-    /// The addresses and CAs of the caller, in exchange for those of the called cluster. Needs feature level 12.
+    /// The addresses and CAs of the caller, in exchange for those of the called cluster.
     Announce(Announcement),
-    /// For the leader of this group: open new connections, and list the failures. Needs feature level 12.
+    /// For the leader of this group: open new connections, and list the failures.
     TryConnections(String),
     /// For the other candidate: switches failover on or off, or changes it.
     Configure(Box<Configuration>),
     /// For the cluster that holds the leader lease of this group: stop accepting writes, and release the lease.
     Yield(String),
     /// For a witness: the caller has left the pair of the record with this id. It sends the record if a quorum has switched that off.
-    /// Needs feature level 12.
     Dismiss(String, Option<Arc<Record>>),
-    /// For a witness: the caller has replaced the other cluster of the record with this id. Needs feature level 12.
+    /// For a witness: the caller has replaced the other cluster of the record with this id.
     RevokeReplaced(String),
 }
 
@@ -58,7 +57,7 @@ pub(super) struct Configuration {
     pub(super) user: String,
     /// Whether only to check that it could be done.
     pub(super) is_dry_run: bool,
-    /// Whether the called cluster also makes the first call of a rejoin to the caller. Earlier releases ignore this.
+    /// Whether the called cluster also makes the first call of a rejoin to the caller.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) tries_rejoin: bool,
 }

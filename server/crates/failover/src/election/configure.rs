@@ -9,7 +9,8 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, feature_level, ids, log, pattern};
+use tandem_common::wording::named_group;
+use tandem_common::{Context, Error, Result, ids, log, pattern};
 use tandem_following::promote::PROMOTE;
 use tandem_following::{CcrServices, roles};
 use tandem_protection::fitness::DELAY_MAX;
@@ -35,9 +36,7 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     let name = &group.name;
     if let Some((candidacy, before)) = state.candidacy(name).zip(state.groups.get(name)) {
         if candidacy.is_holder() {
-            return Err(Error::illegal_argument(format!(
-                "this cluster holds the leader lease of replication group [{name}]; to make it follow, send _promote to its follower"
-            )));
+            return Err(Error::illegal_argument(format!("this cluster holds the leader lease of {}; to make it follow, send _promote to its follower", named_group(name))));
         }
         let rule = &group.rule;
         let old = &before.rule;
@@ -108,9 +107,7 @@ pub async fn reconfigure(services: &CcrServices, context: &Context, name: &str, 
     roles::require_each(services, context, PROMOTE, &[state.group(name)?.local_pattern()])?;
     if state.candidacy(name).is_none() {
         // The leader may not know the group yet. Putting it tells the leader, and checks the permissions there.
-        return Err(Error::illegal_argument(format!(
-            "replication group [{name}] has no failover to change; put the group on its follower with [failover]"
-        )));
+        return Err(Error::illegal_argument(format!("{} has no failover to change; put the group on its follower with [failover]", named_group(name))));
     }
     configure(services, context, name, Some(wish)).await
 }
@@ -162,7 +159,7 @@ pub(super) async fn as_holder(
             commit(services, context, &id, Change::Join(Arc::new(record))).await?;
             id
         }
-        _ => return Err(Error::illegal_argument(format!("cluster [{}] does not lead replication group [{name}]", state.cluster_name))),
+        _ => return Err(Error::illegal_argument(format!("cluster [{}] does not lead {}", state.cluster_name, named_group(name)))),
     };
 
     log::info!(group = name, mode = terms.mode.as_str(), witness = terms.witness.name, "changing the failover of a replication group");
@@ -190,7 +187,7 @@ pub(super) async fn store_terms(
     };
 
     let waiting = background(CHANGE_LIMIT.min(context.remaining()));
-    let late = || format!("a quorum of voters has not stored the failover of replication group [{name}] in time; it still may");
+    let late = || format!("a quorum of voters has not stored the failover of {} in time; it still may", named_group(name));
     services.cluster.wait_for(&waiting, stored).await.ok_or_else(|| Error::Timeout { reason: late() })
 }
 
@@ -230,13 +227,7 @@ async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterStat
 
     let remote = services.remotes.get(state, alias)?;
     let unreachable = |error: Error| Error::illegal_argument(format!("the witness [{alias}] cannot be reached: {error}"));
-    let (witness, witness_level) = peers::identify_with_level(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
-    if witness_level < feature_level::PAIR_OPERATIONS && state.maintenance_until(&group.name, clock::wall_millis()).is_some() {
-        return Err(Error::illegal_argument(format!(
-            "the witness [{alias}] cannot store a maintenance window; upgrade it, or end the window"
-        )));
-    }
-
+    let witness = peers::identify(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
     if witness.uuid == state.cluster_uuid || witness.uuid == group.peer.uuid || group.peer.uuid == state.cluster_uuid {
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     }
@@ -313,7 +304,7 @@ pub(crate) fn is_among(cluster: &Peer, patterns: &[String]) -> bool {
 }
 
 pub(super) fn no_failover(group: &str) -> Error {
-    Error::ResourceNotFound { reason: format!("replication group [{group}] has no failover") }
+    Error::ResourceNotFound { reason: format!("{} has no failover", named_group(group)) }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tandem_action::certificates::trusted;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
-use tandem_common::{Error, Result, Settings, feature_level, log};
+use tandem_common::{Error, Result, Settings, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::{Command, UpdateClusterSettings};
@@ -21,13 +21,9 @@ use tandem_state::trust::trusted_clusters;
 /// How long the witness may take to say who it is.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns the connection to a witness that can be dismissed.
+/// Returns the connection to a witness that has just answered.
 pub(crate) async fn reach(services: &CcrServices, witness: &Peer) -> Result<Arc<RemoteCluster>> {
-    let (remote, level) = peers::reach(services, witness, IDENTIFY_TIMEOUT).await?;
-    if level < feature_level::PAIR_OPERATIONS {
-        return Err(Error::illegal_argument("it has nodes of an earlier release"));
-    }
-    Ok(remote)
+    peers::reach(services, witness, IDENTIFY_TIMEOUT).await
 }
 
 /// Tells the witness that this cluster has left. With `ended`, the record by which a quorum has switched failover off, both have left.

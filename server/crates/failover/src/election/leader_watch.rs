@@ -15,7 +15,7 @@ use std::time::Duration;
 use tandem_action::write::forward::leader_watch::{LeaderEvidence, PeerAnswer, Silence, WitnessedLease};
 use tandem_cluster::lead::Fault;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, Reconciler, Result, feature_level};
+use tandem_common::{Error, Reconciler, Result};
 use tandem_following::CcrServices;
 use tandem_protection::faults::{self, NodeConditions};
 use tandem_state::ClusterState;
@@ -108,7 +108,7 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
         hears_caller_lead: services.leader_watch.evidence().hears_leader(clock::now()),
     };
 
-    // An earlier release does not send these two fields back, and would be answered at once, again and again.
+    // A change of these two fields alone does not end the wait.
     let news = |view: PeerView| PeerView { lacks_manager: false, hears_caller_lead: false, ..view };
     let mut states = services.cluster.watch();
     clock::timeout(PEER_HOLD, async { while Some(news(view())) == known.map(news) && states.changed().await.is_ok() {} }).await;
@@ -224,10 +224,8 @@ async fn poll_peer(
     }
 
     let view = outcome.inspect_err(|_| record_silence()).ok()?;
-    let reports_leadership =
-        peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);
     let before = services.leader_watch.evidence().answer.and_then(|answer| answer.leading_since);
-    let leading_since = (view.is_leading && reports_leadership).then(|| before.unwrap_or_else(clock::now));
+    let leading_since = view.is_leading.then(|| before.unwrap_or_else(clock::now));
     let PeerView { is_leading, is_caller_in_sync: is_in_sync, .. } = view;
     let answer = PeerAnswer { asked, leading_since, is_leading, has_manager: !view.lacks_manager, is_in_sync };
 
@@ -245,17 +243,9 @@ async fn ask_peer(
     lacks_manager_since: &mut Option<Instant>,
 ) -> Result<PeerView> {
     let remote = peers::connection_for(services, group, CALL_TIMEOUT).await?;
-    if remote.told_level() < feature_level::PAIR_OPERATIONS {
-        remote.greet().await?;
-    }
-    if remote.told_level() < feature_level::PAIR_OPERATIONS {
-        // An earlier release shows only that it is reachable.
-        clock::sleep(PEER_HOLD).await;
-        return Ok(PeerView { is_leading: true, is_caller_in_sync: true, ..PeerView::default() });
-    }
 
     // A node that has lost its cluster may not know that the cluster was promoted.
-    let follows = group.is_followed() && !is_out_of_touch(services) && remote.told_level() >= feature_level::REPLACED_LEADERS;
+    let follows = group.is_followed() && !is_out_of_touch(services);
     let call = if follows { Call::WatchLeader(group.name.clone(), known) } else { Call::WatchPeer(group.name.clone(), known) };
     let view: PeerView = calls::exchange(&remote, &call, CALL_TIMEOUT).await?;
 
@@ -297,9 +287,6 @@ async fn watch_witness(services: &CcrServices) {
 #[tandem_common::boxed]
 async fn ask_witness(services: &CcrServices, record: &Record, was_in_sync: bool) -> Result<Option<WitnessedLease>> {
     let remote = peers::connection_to(services, &record.terms.witness, CALL_TIMEOUT).await?;
-    if remote.told_level() < feature_level::PAIR_OPERATIONS {
-        return remote.greet().await.map(|()| None);
-    }
     let asked = clock::now();
     let view: Option<WitnessView> = calls::exchange(&remote, &Call::WatchLease(record.id.clone(), was_in_sync), CALL_TIMEOUT).await?;
     Ok(view.and_then(|view| view.as_lease(record, asked)))
@@ -312,7 +299,7 @@ async fn watch_own_voter(services: &CcrServices) {
         clock::sleep(clock::until_tick()).await;
         let state = services.cluster.state();
         let Some(record) = state.relaying_group().and_then(|group| state.leads.record(&group.name)) else { continue };
-        if services.leader_watch.evidence().silence.is_none() || state.feature_level < feature_level::PAIR_OPERATIONS {
+        if services.leader_watch.evidence().silence.is_none() {
             continue;
         }
 
@@ -349,8 +336,5 @@ async fn watch_own_lease(services: &CcrServices) {
 
 async fn ask_renewal_age(services: &CcrServices, record: &Record) -> Result<Option<Duration>> {
     let remote = peers::connection_to(services, &record.terms.witness, CALL_TIMEOUT).await?;
-    if remote.told_level() < feature_level::OWN_LEASE_WATCH {
-        return Ok(None);
-    }
     calls::exchange(&remote, &Call::RenewalAge(record.id.clone()), CALL_TIMEOUT).await
 }

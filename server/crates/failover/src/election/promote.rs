@@ -7,6 +7,7 @@ use crate::group::GroupPromotion;
 use crate::peers;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result, log, wait_until};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -50,7 +51,7 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
     let record = candidacy.record();
     let id = &candidacy.lead.id;
     if candidacy.lead.is_claimed && !request.accept_two_leaders && !request.takes_up_claim {
-        return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is being promoted already") });
+        return Err(Error::AlreadyExists { reason: format!("{} is being promoted already", named_group(name)) });
     }
 
     let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };
@@ -94,10 +95,8 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
 
     let leader = record.name_of(candidacy.other());
     let witness = &record.terms.witness.name;
-    let reason = format!(
-        "replication group [{name}] was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
-         does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]"
-    );
+    let reason = format!("{} was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
+         does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]", named_group(name));
     if won == Some(true) { Ok(Some(claim)) } else { Err(Error::named("no_quorum_exception", 503, reason)) }
 }
 
@@ -121,7 +120,7 @@ pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
     }
     let is_confirmed = || services.cluster.state().candidacy(name).is_none_or(|candidacy| services.cluster.lead_left(candidacy).is_ok());
     if !wait_until(POLL_INTERVAL, context.remaining(), is_confirmed).await {
-        let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its leader lease in time");
+        let reason = format!("{} was promoted, but the voters have not confirmed its leader lease in time", named_group(name));
         return Err(Error::Timeout { reason });
     }
     Ok(())

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, feature_level};
+use tandem_common::{Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::groups::{Group, Peer};
 
@@ -22,7 +22,7 @@ pub(crate) async fn check_reconnects(services: &CcrServices, group: &Group) -> V
     let Ok(remote) = services.remotes.get(&state, &group.rule.leader_alias) else { return Vec::new() };
     let on_leader = async {
         let calls_back = group.options.forward_requests || state.leads.record(&group.name).is_some();
-        if !calls_back || remote.told_level() < feature_level::PAIR_OPERATIONS {
+        if !calls_back {
             return Vec::new();
         }
         let answer = calls::exchange(&remote, &Call::TryConnections(group.name.clone()), CALL_TIMEOUT).await;

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
+use tandem_common::wording::{PAIR_GROUP, named_group};
 use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_following::{CcrServices, roles};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -88,7 +89,8 @@ fn require_peer(state: &ClusterState, caller: &Peer, group: &str) -> Result<()> 
     if state.groups.get(group).is_some_and(|group| group.peer.uuid == caller.uuid) {
         return Ok(());
     }
-    let reason = format!("cluster [{}] shares no replication group [{group}] with cluster [{}]", caller.name, state.cluster_name);
+    let missing = if group == PAIR_GROUP { "pair".to_owned() } else { named_group(group) };
+    let reason = format!("cluster [{}] shares no {missing} with cluster [{}]", caller.name, state.cluster_name);
     Err(Error::named("security_exception", 403, reason))
 }
 
@@ -151,5 +153,5 @@ async fn released(services: &CcrServices, caller: &Peer, group: &str) -> Result<
 
     let is_over = |record: &&Arc<Record>| record.epoch > epoch || record.phase != Phase::Open || record.holder == caller.uuid;
     let record = services.cluster.wait_for(&context, |state| state.leads.record(group).filter(is_over).cloned()).await;
-    record.ok_or_else(|| Error::Timeout { reason: format!("the leader lease of replication group [{group}] was not released in time") })
+    record.ok_or_else(|| Error::Timeout { reason: format!("the leader lease of {} was not released in time", named_group(group)) })
 }

@@ -84,7 +84,6 @@ async fn tell_leader(services: &CcrServices, state: &ClusterState, group: &Group
     if has_other_copies && services.cluster.has_quorum_without(&stopping).await {
         return;
     }
-    // A leader of an earlier release refuses the call, and waits as usual.
     match calls::call(services, (&group.rule.leader_alias, &group.peer), StandbyStops(group.name.clone()), NOTICE_LIMIT).await {
         Ok(()) => log::info!(group = group.name, "the leader knows that its standby shuts down"),
         Err(error) => log::info!(group = group.name, %error, "the leader was not told that its standby shuts down"),

@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use tandem_cluster::lead::{Ask, Decision, Reply, Request, Voter};
 use tandem_common::env::{clock, rng};
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::lead::{Candidacy, Change, Mode, Record};
@@ -101,7 +102,7 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
             }
         }
     }
-    Err(Error::IllegalState { reason: format!("the vote on replication group [{}] keeps changing", request.record.group) })
+    Err(Error::IllegalState { reason: format!("the vote on {} keeps changing", named_group(&request.record.group)) })
 }
 
 fn log_copies(services: &CcrServices, record: &Record, change: &Change) {

@@ -13,6 +13,7 @@ use tandem_cluster::transport::RemoteCluster;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::ALLOWED_REQUEST_FORWARDERS;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -168,7 +169,7 @@ fn not_done(group: &Group, why: &str) -> Error {
     let other = &group.peer.name;
     let name = &group.name;
     Error::UnavailableShards {
-        reason: format!("the request belongs to cluster [{other}] of replication group [{name}], and nothing was done: {why}"),
+        reason: format!("the request belongs to cluster [{other}] of {}, and nothing was done: {why}", named_group(name)),
     }
 }
 

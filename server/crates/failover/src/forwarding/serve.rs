@@ -11,6 +11,7 @@ use std::sync::Arc;
 use tandem_common::json::to_bytes;
 use tandem_common::security::User;
 use tandem_common::settings::catalogue::ALLOWED_REQUEST_FORWARDERS;
+use tandem_common::wording::named_group;
 use tandem_common::{Action, Context, Error, Result, Subject, pattern};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
@@ -122,7 +123,5 @@ fn refuse_outside(state: &ClusterState, group: &Group, purpose: &Purpose) -> Res
     }
     let here = &state.cluster_name;
     let name = &group.name;
-    Err(Error::illegal_argument(format!(
-        "in cluster [{here}], which leads, the request names indices outside replication group [{name}]; send it there"
-    )))
+    Err(Error::illegal_argument(format!("in cluster [{here}], which leads, the request names indices outside {}; send it there", named_group(name))))
 }

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
+use tandem_common::wording::named_group;
 use tandem_common::{Action, Context, Error, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_proto::region::TakeMomentResponse;
@@ -40,7 +41,7 @@ pub async fn set_alone_after(
     let mut group = Group::clone(state.group(name)?);
     require_whole(services, context, &state, &group, UPDATE)?;
     if !group.options.synchronous {
-        return Err(Error::illegal_argument(format!("replication group [{name}] is not synchronous, so no write waits for its follower")));
+        return Err(Error::illegal_argument(format!("{} is not synchronous, so no write waits for its follower", named_group(name))));
     }
 
     let stored = group.options.alone_after;
@@ -111,11 +112,8 @@ pub(crate) async fn of_definition(
     let Some(requested) = requested.filter(|requested| requested.limit != latest.limit) else { return Ok(latest) };
     // An edit of another field sends back the outdated limit that it has read here. That looks the same as a request to undo the change.
     if requested.limit == stored.limit && group.options.synchronous && state.followed_group(name).is_ok() {
-        return Err(Error::illegal_argument(format!(
-            "[alone_after] of replication group [{name}] was changed in cluster [{}], and this cluster has only now taken it; read the \
-             group again, and repeat the request",
-            leader.cluster_name
-        )));
+        return Err(Error::illegal_argument(format!("[alone_after] of {} was changed in cluster [{}], and this cluster has only now taken it; read the \
+             group again, and repeat the request", named_group(name), leader.cluster_name)));
     }
 
     let wanted = with_limit(latest, requested.limit);

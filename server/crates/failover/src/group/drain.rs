@@ -8,6 +8,7 @@ use futures::StreamExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, IndexUuid, Result, join_in_batches};
 use tandem_following::drain::{Drain, has_versions, is_copied};
 use tandem_following::promote::{Promoted, is_draining, observe};
@@ -198,11 +199,8 @@ pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Resul
         return Ok(());
     }
 
-    let reason = format!(
-        "replication group [{name}] was not promoted: its leader answers, and [{}] is not complete here yet. Let it finish, or promote with \
-         [drain_timeout=0] to open the indices that it replaces and give up the writes to it",
-        unfinished.join(", ")
-    );
+    let reason = format!("{} was not promoted: its leader answers, and [{}] is not complete here yet. Let it finish, or promote with \
+         [drain_timeout=0] to open the indices that it replaces and give up the writes to it", named_group(name), unfinished.join(", "));
     Err(Error::named("illegal_state_exception", 409, reason))
 }
 

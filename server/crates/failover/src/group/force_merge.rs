@@ -10,7 +10,7 @@ use tandem_action::admin::broadcast::{self, BroadcastAction, FORCE_MERGE_LIMIT};
 use tandem_action::write::refresh_follower;
 use tandem_action::{RefreshPolicy, ShardsHeader};
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, Error, Result, Subject, feature_level, join_in_batches, log};
+use tandem_common::{Action, Context, Error, Result, Subject, join_in_batches, log};
 use tandem_following::CcrServices;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -63,11 +63,7 @@ pub async fn on_standby(
 
     let standby = &group.peer.name;
     let mut failures: Vec<ShardFailure> = match peers::reach(services, &group.peer, IDENTIFY_TIMEOUT).await {
-        Ok((_, level)) if level < feature_level::STANDBY_FORCE_MERGE => {
-            context.warnings.extend([format!("the standby [{standby}] has not merged, because it has nodes of an earlier release")]);
-            return Vec::new();
-        }
-        Ok((remote, _)) => {
+        Ok(remote) => {
             let mut merges = Vec::new();
             for index in members {
                 let merge = request_merge(services, remote.alias(), group, index, order);

@@ -6,6 +6,7 @@
 use std::time::Duration;
 use tandem_api::problem::ProblemKind;
 use tandem_common::env::clock;
+use tandem_common::wording::named_group_as;
 use tandem_common::{Action, Context, log};
 use tandem_following::CcrServices;
 use tandem_protection::data_loss;
@@ -30,7 +31,7 @@ pub(crate) fn within_max_loss(group: &Group) -> String {
 }
 
 fn explained(group: &Group, why: &str) -> String {
-    format!("{}: {why}", warning(&group.rule.leader_alias, &format!("the group [{}]", group.name)))
+    format!("{}: {why}", warning(&group.rule.leader_alias, &named_group_as("the group", &group.name)))
 }
 
 /// Returns the warning for the followers of a leader that are in no group.

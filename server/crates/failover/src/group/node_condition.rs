@@ -8,7 +8,7 @@ use tandem_action::ask::ask;
 use tandem_cluster::DiskHealth;
 use tandem_common::env::{clock, fs};
 use tandem_common::settings::catalogue::{DATA_PATH, DISK_THRESHOLD};
-use tandem_common::{Action, Context, IndexUuid, Subject, blocking, feature_level};
+use tandem_common::{Action, Context, IndexUuid, Subject, blocking};
 use tandem_following::CcrServices;
 use tandem_protection::faults::{NodeCondition, NodeConditions};
 use tandem_state::DiskLevel;
@@ -27,7 +27,7 @@ const FREE_BYTES_MIN: u64 = 256 << 10;
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// The condition of the node. Needs feature level 12.
+    /// The condition of the node.
     GetCondition -> NodeCondition, "NodeCondition" => "NodeCondition" { Ok(local(services).await) }
 }
 
@@ -88,7 +88,7 @@ fn has_full_shard(services: &CcrServices) -> bool {
 pub(crate) async fn of_cluster(services: &CcrServices) -> NodeConditions {
     let state = services.cluster.state();
     let context = &Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);
-    let nodes = state.nodes.values().filter(|node| node.feature_level >= feature_level::HANDOVER);
+    let nodes = state.nodes.values();
     let asked =
         nodes.map(|node| async move { Some((node.id.clone(), ask(services, context, &node.id, GetCondition, ASK_LIMIT).await.ok()?)) });
     tandem_common::join_all(asked).await.into_iter().flatten().collect()

@@ -6,6 +6,7 @@ use crate::group::standby;
 use crate::peers;
 use std::sync::Arc;
 use tandem_common::security::{User, UserKind};
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access::REPLICATION_USER;
@@ -36,7 +37,7 @@ pub(crate) async fn follow_again(
     let leader = tell(services, context, &group, Purpose::Check).await?;
     if leader.follows_caller {
         return Err(Error::ShardNotReady {
-            reason: format!("cluster [{}] has not promoted replication group [{name}] yet", leader.cluster_name),
+            reason: format!("cluster [{}] has not promoted {} yet", leader.cluster_name, named_group(name)),
         });
     }
 

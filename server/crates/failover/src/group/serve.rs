@@ -8,6 +8,7 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
 use tandem_following::{CcrServices, lineage, names};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -205,7 +206,7 @@ impl<'a> Asked<'a> {
         let upstream = state.followed_group(&upstream.name)?;
         let point = if upstream.may_hold_back() { upstream.points.released() } else { upstream.points.common() };
         let none =
-            || Error::ShardNotReady { reason: format!("replication group [{}] of the leader has no consistent point yet", upstream.name) };
+            || Error::ShardNotReady { reason: format!("{} of the leader has no consistent point yet", named_group(&upstream.name)) };
         let point = point.ok_or_else(none)?;
 
         response.at_millis = point.at_millis;

@@ -73,9 +73,6 @@ pub(super) async fn change_here(
         return Err(Error::UnavailableShards { reason: format!("the maintenance window was not changed: {}", candidacy.explain(blocked)) });
     }
 
-    if duration.is_some() {
-        election::maintenance::check_voters(services, context, candidacy).await?;
-    }
     let until_millis = duration.map(|duration| clock::wall_millis() + duration.as_millis() as i64);
     let until = until_millis.map(iso_time);
     let effect = until.as_ref().map_or_else(|| "on".to_owned(), |until| format!("suspended until {until}; replication and fencing go on"));

@@ -5,7 +5,7 @@ use crate::peers::calls::{self, OperatePair};
 use crate::peers::pair::{PairCall, PairTask};
 use serde::de::DeserializeOwned;
 use std::time::Duration;
-use tandem_common::{Context, Error, Result, Subject, feature_level};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_state::groups::Peer;
 
@@ -19,23 +19,17 @@ pub(super) struct ReachedPeer<'a> {
     services: &'a CcrServices,
     peer: &'a Peer,
     alias: String,
-    feature_level: u32,
 }
 
 impl<'a> ReachedPeer<'a> {
     pub(super) async fn connect(services: &'a CcrServices, peer: &'a Peer) -> Result<Self> {
-        let (remote, feature_level) = peers::reach(services, peer, IDENTIFY_TIMEOUT).await?;
-        Ok(Self { services, peer, alias: remote.alias().to_owned(), feature_level })
+        let remote = peers::reach(services, peer, IDENTIFY_TIMEOUT).await?;
+        Ok(Self { services, peer, alias: remote.alias().to_owned() })
     }
 
     /// Runs a task there as the user of `context`.
     pub(super) async fn run<T: DeserializeOwned>(&self, context: &Context, task: PairTask) -> Result<T> {
         let name = &self.peer.name;
-        if self.feature_level < feature_level::PAIR_OPERATIONS {
-            return Err(Error::illegal_argument(format!(
-                "this request cannot be used until all nodes are upgraded in cluster [{name}]; `tandem replication` works there meanwhile"
-            )));
-        }
         let timeout = if matches!(task, PairTask::Failover(..)) { context.remaining() } else { TASK_TIMEOUT };
         let user = if let Subject::User(user) = &context.subject { Some(peers::forwarded_user(self.services, user)) } else { None };
         let reply = calls::call(self.services, (&self.alias, self.peer), OperatePair(Box::new(PairCall { user, task })), timeout).await?;

@@ -15,7 +15,7 @@ use tandem_api::pair_operations::RemovalRequest;
 use tandem_api::problem::Remedy;
 use tandem_api::text::quoted;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, feature_level, join_in_batches, log};
+use tandem_common::{Context, Error, Result, join_in_batches, log};
 use tandem_following::{CcrServices, api, retired};
 use tandem_state::ClusterState;
 use tandem_state::command::FenceRelease;
@@ -69,7 +69,6 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, keeps_link: 
 }
 
 async fn new_record(services: &CcrServices, state: &ClusterState) -> Result<PairRemoval> {
-    state.require_feature_level(feature_level::PAIR_OPERATIONS, "the removal of a pair")?;
     let Some(group) = state.standby_group() else { return stored_record(state) };
     if let Some(operation) = state.operations.running().find(|operation| operation.scope.group() == Some(&group.name)) {
         return Err(Error::illegal_argument(format!(

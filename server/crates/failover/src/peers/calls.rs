@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::ForkStats;
+use tandem_action::monitor::copy_stats::ForkStats;
 use tandem_action::trials::{Failing, Trial};
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
@@ -84,7 +84,7 @@ calls! {
     Abandon(id: String) -> (), "Abandon";
     /// How far an operation is.
     GetStatus(id: String) -> Status, "Status";
-    /// The caller is the standby of this group, and shuts down. Needs feature level 12.
+    /// The caller is the standby of this group, and shuts down.
     StandbyStops(group: String) -> (), "StandbyStops";
     /// Exchanges what the two clusters know of their splits.
     CompareSplits(report: Report) -> Report, "CompareSplits";
@@ -100,17 +100,17 @@ calls! {
     RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
     /// The readiness of the follower of a group, for its leader.
     GetReadiness(group: String) -> Verdict, "Readiness";
-    /// Its half of the status of the pair; `None` if it is in no such pair with the caller. Needs feature level 12.
+    /// Its half of the status of the pair; `None` if it is in no such pair with the caller.
     GetSiteReport(group: String, purpose: ReportPurpose) -> Option<Box<SiteReport>>, "SiteReport";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`. One that forwards requests names its user.
     RestoreOnLeader(role: String, command: RestoreDefinition, user: Option<Arc<User>>) -> (), "RestoreDefinition";
     /// Compares lost writes with the documents of the leader, and writes them.
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
-    /// Does a task for an operator of the other cluster of the pair. The task decides the type of the reply. Needs feature level 12.
+    /// Does a task for an operator of the other cluster of the pair. The task decides the type of the reply.
     OperatePair(call: Box<PairCall>) -> serde_json::Value, "OperatePair";
-    /// Repeats a force merge of the caller, which is the leader. Needs feature level 12.
+    /// Repeats a force merge of the caller, which is the leader.
     MergeOnStandby(merge: StandbyMerge) -> Vec<ShardFailure>, "ForceMerge";
-    /// Where the shards of a group have forked from those of the caller, which this cluster has replaced. Needs feature level 13.
+    /// Where the shards of a group have forked from those of the caller, which this cluster has replaced.
     GetForks(group: String) -> Forks, "Forks";
 }
 

@@ -20,10 +20,6 @@ const STATUS_LIMIT: Duration = Duration::from_millis(600);
 #[derive(Default)]
 struct Connections(Mutex<BTreeMap<String, (Weak<RemoteCluster>, String)>>);
 
-/// The UUID and the feature level of the cluster that has last answered on each connection, by alias.
-#[derive(Default)]
-struct KnownLevels(Mutex<BTreeMap<String, (String, u32)>>);
-
 impl Connections {
     fn uuid_of(&self, remote: &Arc<RemoteCluster>) -> Option<String> {
         let known = self.0.lock();
@@ -37,18 +33,12 @@ pub(crate) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>
 }
 
 /// As [`identify`], with the feature level of that cluster.
-pub(crate) async fn identify_with_level(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<(Peer, u32)> {
+async fn identify_with_level(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<(Peer, u32)> {
     let described = clock::timeout(limit, retry_once(|| describe(remote, limit))).await;
     let described = described.unwrap_or_else(|| Err(Error::unreachable(format!("[{}] cannot be reached in time", remote.alias()))))?;
     let known = (Arc::downgrade(remote), described.cluster_uuid.clone());
     services.memory::<Connections>().0.lock().insert(remote.alias().to_owned(), known);
-    services.memory::<KnownLevels>().0.lock().insert(remote.alias().to_owned(), (described.cluster_uuid.clone(), described.feature_level));
     Ok((Peer { uuid: described.cluster_uuid, name: described.cluster_name }, described.feature_level))
-}
-
-/// Returns the feature level that a cluster has last reported to this node. A level never falls.
-pub(crate) fn last_known_level(services: &CcrServices, uuid: &str) -> Option<u32> {
-    services.memory::<KnownLevels>().0.lock().values().filter(|(known, _)| known == uuid).map(|(_, level)| *level).max()
 }
 
 /// Asks a cluster for its identity and its feature level.
@@ -95,9 +85,15 @@ pub(crate) async fn connection_for(services: &CcrServices, group: &Group, limit:
     connection_to(services, &group.peer, limit).await
 }
 
-/// Returns a connection on which a cluster has just answered, and its feature level.
+/// Returns a connection on which a cluster has just answered.
+pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
+    let (remote, _) = reach_with_level(services, peer, limit).await?;
+    Ok(remote)
+}
+
+/// As [`reach`], with the feature level of that cluster.
 #[tandem_common::boxed]
-pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<(Arc<RemoteCluster>, u32)> {
+async fn reach_with_level(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<(Arc<RemoteCluster>, u32)> {
     let remote = connection_to(services, peer, limit).await?;
     let (found, level) = identify_with_level(services, &remote, limit).await?;
     if found.uuid != peer.uuid {
@@ -111,7 +107,8 @@ pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) 
 /// # Errors
 /// It does not answer within `limit`.
 pub async fn peer_feature_level(services: &CcrServices, group: &Group, limit: Duration) -> Result<u32> {
-    Ok(reach(services, &group.peer, limit).await?.1)
+    let (_, level) = reach_with_level(services, &group.peer, limit).await?;
+    Ok(level)
 }
 
 /// Whether a cluster of the name of `peer` answers on a connection and `peer` on none, as after it was rebuilt from empty disks.

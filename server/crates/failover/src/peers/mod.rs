@@ -9,9 +9,7 @@ pub(crate) mod revocation;
 pub(crate) mod split_brain;
 
 pub use connections::peer_feature_level;
-pub(crate) use connections::{
-    connection_for, connection_to, describe, forget, identify, identify_with_level, is_replaced, last_known_level, reach,
-};
+pub(crate) use connections::{connection_for, connection_to, describe, forget, identify, is_replaced, reach};
 
 use std::sync::Arc;
 use tandem_common::security::User;

@@ -13,7 +13,7 @@ pub(crate) fn is_active_partner(state: &ClusterState, uuid: &str) -> bool {
         || state.leads.votes.values().any(|vote| vote.record.terms.mode != Mode::Off && vote.record.is_contender(uuid))
 }
 
-/// Refuses all further calls of the cluster with this UUID. Needs feature level 12.
+/// Refuses all further calls of the cluster with this UUID.
 pub(crate) async fn revoke(services: &CcrServices, context: &Context, uuid: &str) -> Result<()> {
     services.cluster.submit(context, Command::Revocation(Revocation::Revoke(uuid.to_owned()))).await.map(drop)
 }

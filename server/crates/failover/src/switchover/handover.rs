@@ -8,10 +8,11 @@ use crate::peers;
 use crate::peers::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::primary_stats;
+use tandem_action::monitor::copy_stats::primary_stats;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, TRANSLOG_DURABILITY};
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, ErrorKind, Result, SeqNo, Subject, log};
 use tandem_following::{CcrServices, drain, names, write_aliases};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -113,7 +114,7 @@ fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()
         // A plan may first put the caller in the place of a lost follower, which is checked by itself.
         let may_replace = group.peer.name == caller.name || !state.may_hold_writes(&group.peer.uuid, &group.peer.name);
         if group.options.binds_leader() && group.peer.uuid != caller.uuid && !(asked.id.is_empty() && may_replace) {
-            return refuse(format!("it shares replication group [{}] with cluster [{}]", group.name, group.peer.name));
+            return refuse(format!("it shares {} with cluster [{}]", named_group(&group.name), group.peer.name));
         }
     }
 
@@ -134,7 +135,7 @@ fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()
             return Err(Error::UnavailableShards { reason });
         }
         if let Some(group) = state.group_of(index).filter(|group| Some(group.name.as_str()) != asked.scope.group()) {
-            return refuse(format!("[{}] belongs to replication group [{}]", index.name, group.name));
+            return refuse(format!("[{}] belongs to {}", index.name, named_group(&group.name)));
         }
     }
     Ok(())

@@ -7,6 +7,7 @@ use crate::{election, peers};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, ErrorKind, Result};
 use tandem_following::{CcrServices, names, roles};
 use tandem_state::groups::{Group, Peer};
@@ -234,7 +235,7 @@ async fn find_group(
         (None, Some(own)) if own.is_followed() => own.rule.leader_alias.clone(),
         (None, Some(own)) => peers::connection_to(services, &own.peer, CALL_LIMIT).await?.alias().to_owned(),
         (None, None) => {
-            let reason = format!("replication group [{name}] does not exist here; name the cluster that leads it in [leader_alias]");
+            let reason = format!("{} does not exist here; name the cluster that leads it in [leader_alias]", named_group(name));
             return Err(Error::ResourceNotFound { reason });
         }
     };
@@ -252,7 +253,7 @@ async fn find_group(
     }
 
     let unknown = || Error::ResourceNotFound {
-        reason: format!("cluster [{}] does not know replication group [{name}]; put the group on the cluster that is to follow", peer.name),
+        reason: format!("cluster [{}] does not know {}; put the group on the cluster that is to follow", peer.name, named_group(name)),
     };
     let mut definition = match own.filter(|own| (own.is_followed() && !is_unfinished) || rejoin.is_none()) {
         Some(own) => Definition::of(state, own),
@@ -262,9 +263,7 @@ async fn find_group(
     let rule = Arc::make_mut(&mut definition.group.rule);
     rule.roles = request.roles.clone().or(rule.roles.take());
     if request.kind != Kind::Rejoin && rule.follower_pattern.is_some() {
-        return Err(Error::illegal_argument(format!(
-            "replication group [{name}] renames its indices, so its direction cannot be reversed"
-        )));
+        return Err(Error::illegal_argument(format!("{} renames its indices, so its direction cannot be reversed", named_group(name))));
     }
 
     let options = &definition.group.options;
@@ -291,21 +290,13 @@ async fn find_group(
 fn rejoin_steps(me: &str, own: Option<&Group>, name: &str, (alias, peer): (&str, &Peer), view: &GroupView) -> Result<Option<Vec<Step>>> {
     let there = &peer.name;
     let problem = match (own, &view.leader) {
-        (Some(own), _) if own.is_followed() && own.peer.uuid != peer.uuid => format!(
-            "[{alias}] leads to cluster [{there}/{}], not to the leader of replication group [{name}]. If the leader was rebuilt, promote the \
-             group here, and send _rejoin there",
-            peer.uuid
-        ),
+        (Some(own), _) if own.is_followed() && own.peer.uuid != peer.uuid => format!("[{alias}] leads to cluster [{there}/{}], not to the leader of {}. If the leader was rebuilt, promote the \
+             group here, and send _rejoin there", peer.uuid, named_group(name)),
         (Some(own), _) if own.is_followed() => return Ok(Some(Vec::new())),
         (_, Some(leader)) if leader.uuid == me => return Ok(None),
-        (_, Some(leader)) => format!(
-            "cluster [{there}] follows replication group [{name}] of cluster [{}/{}]; if that is lost, promote the group in [{there}] first",
-            leader.name, leader.uuid
-        ),
-        (Some(own), None) if own.promotions >= view.promotions => format!(
-            "replication group [{name}] was not promoted in [{there}] since it was led here, so following would drop the newer writes; send \
-             _rejoin to [{there}]"
-        ),
+        (_, Some(leader)) => format!("cluster [{there}] follows {} of cluster [{}/{}]; if that is lost, promote the group in [{there}] first", named_group(name), leader.name, leader.uuid),
+        (Some(own), None) if own.promotions >= view.promotions => format!("{} was not promoted in [{there}] since it was led here, so following would drop the newer writes; send \
+             _rejoin to [{there}]", named_group(name)),
         (_, None) => return Ok(Some(vec![Step::Follow])),
     };
     Err(Error::illegal_argument(problem))

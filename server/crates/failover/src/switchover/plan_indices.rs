@@ -6,6 +6,7 @@ use crate::observe::readiness;
 use crate::peers::calls::{self, CALL_LIMIT, Describe};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result};
 use tandem_following::follower::listing;
 use tandem_following::roles::shown;
@@ -144,7 +145,7 @@ fn pair(
 
     let index = state.indices.get(here);
     let problem = match (follower, index.and_then(|index| state.group_of(index))) {
-        (_, Some(group)) => format!("belongs to replication group [{}]; name only indices outside groups, or use the group", group.name),
+        (_, Some(group)) => format!("belongs to {}; name only indices outside groups, or use the group", named_group(&group.name)),
         (Some((_, entry)), _) if !entry.is_running() => {
             format!("is {}: {}; resume it first", entry.plugin_state().as_str().to_lowercase(), entry.reason)
         }

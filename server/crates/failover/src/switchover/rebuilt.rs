@@ -14,6 +14,7 @@ use std::time::Duration;
 use tandem_action::certificates::trusted;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS};
+use tandem_common::wording::named_group;
 use tandem_common::{Backoff, Context, Error, Reconciler, Result, Settings, feature_level, log, retry};
 use tandem_following::{CcrServices, names, roles};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -170,7 +171,7 @@ pub(super) async fn check_replace(
     if let Some(doubt) = doubt {
         let old = &lost.name;
         let uuid = &lost.uuid;
-        return Err(Error::illegal_argument(format!("cluster [{here}] keeps [{old}/{uuid}] in replication group [{name}]: {doubt}")));
+        return Err(Error::illegal_argument(format!("cluster [{here}] keeps [{old}/{uuid}] in {}: {doubt}", named_group(name))));
     }
 
     let needs_connection = !is_unbound_standby(group) || group.options.forward_requests;
@@ -242,6 +243,7 @@ pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller
         election::configure(services, &Context::background(ACTION), name, None).await?;
     }
 
+    // A cluster that has just started on old data applies `ReplacePeer` without revoking, which would leave the lost cluster trusted.
     if state.feature_level < feature_level::REVOKED_CLUSTERS {
         trusted::remove(&services.cluster, &Context::background(ACTION), &lost.uuid).await?;
     }

@@ -41,7 +41,7 @@ const IN_FLIGHT_MARGIN: Duration = Duration::from_secs(2);
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// How long ago the standby has last called this node as a follower. Needs feature level 13.
+    /// How long ago the standby has last called this node as a follower.
     GetLastCallAge -> Option<Duration>, "Standby/LastCall" => "Standby/LastCall" {
         Ok(services.memory::<LastCall>().0.lock().map(|at| clock::now().saturating_duration_since(at)))
     }

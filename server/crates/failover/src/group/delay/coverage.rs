@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 use tandem_common::units::iso_time;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result};
 use tandem_state::command::groups::NewPoint;
 use tandem_state::groups::{ConsistentPoint, Group};
@@ -76,13 +77,8 @@ impl Contact {
         };
 
         let next = next.map(|next| format!(", and the next one {}", label(next))).unwrap_or_default();
-        Err(Error::illegal_argument(format!(
-            "replication group [{}] may lack writes from before [{}]: {cause}. Its newest consistent point up to that time is {}{next}; \
-             choose one with [moment], or promote without a target to open all that has arrived",
-            group.name,
-            iso_time(at_millis),
-            label(point)
-        )))
+        Err(Error::illegal_argument(format!("{} may lack writes from before [{}]: {cause}. Its newest consistent point up to that time is {}{next}; \
+             choose one with [moment], or promote without a target to open all that has arrived", named_group(&group.name), iso_time(at_millis), label(point))))
     }
 }
 

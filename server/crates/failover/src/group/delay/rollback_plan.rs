@@ -8,6 +8,7 @@ use super::status::{Primaries, is_resynced_since, last_applied, primaries};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, poll_until};
 use tandem_following::{CcrServices, names};
 use tandem_shard::ShardStats;
@@ -186,7 +187,7 @@ impl<'a> Planner<'a> {
         let name = &self.group.name;
         let kept = &self.group.points.kept;
         if *target != Target::Received && !self.group.is_delayed() {
-            return Err(Error::illegal_argument(format!("replication group [{name}] has no [apply_delay], so it holds nothing back")));
+            return Err(Error::illegal_argument(format!("{} has no [apply_delay], so it holds nothing back", named_group(name))));
         }
         match target {
             Target::Received => self.received(&self.chosen(None)?, None),
@@ -194,12 +195,12 @@ impl<'a> Planner<'a> {
             Target::ConsistentPoint(id) => match self.group.points.get(*id) {
                 Some(point) => self.at_point(point),
                 None => Err(Error::ResourceNotFound {
-                    reason: format!("replication group [{name}] has no consistent point [{id}]; {}", self.range()),
+                    reason: format!("{} has no consistent point [{id}]; {}", named_group(name), self.range()),
                 }),
             },
             Target::At(millis) => self.at_time(*millis),
             Target::BeforeDeletionOf(index) => {
-                let reason = format!("replication group [{name}] holds back no deletion of [{index}]");
+                let reason = format!("{} holds back no deletion of [{index}]", named_group(name));
                 let Deletion { position, deleted, .. } =
                     deletion_of(self.state, self.group, index).ok_or(Error::ResourceNotFound { reason })?;
                 let before = &kept[position];
@@ -248,12 +249,12 @@ impl<'a> Planner<'a> {
         let when = point.map(|point| format!(" at consistent point [{}]", point.id)).unwrap_or_default();
         let group = &self.group.name;
         if let Some(asked) = self.asked.iter().find(|asked| !members.iter().any(|member| is_named(asked, member))) {
-            return Err(Error::ResourceNotFound { reason: format!("replication group [{group}] has no index [{asked}]{when}") });
+            return Err(Error::ResourceNotFound { reason: format!("{} has no index [{asked}]{when}", named_group(group)) });
         }
 
         members.retain(|member| self.asked.is_empty() || self.asked.iter().any(|asked| is_named(asked, member)));
         if members.is_empty() {
-            return Err(Error::ResourceNotFound { reason: format!("replication group [{group}] has no index{when}") });
+            return Err(Error::ResourceNotFound { reason: format!("{} has no index{when}", named_group(group)) });
         }
         Ok(members)
     }
@@ -268,7 +269,7 @@ impl<'a> Planner<'a> {
         let name = &self.group.name;
         let points = coverage::up_to(self.group, millis);
         let none =
-            || Error::illegal_argument(format!("replication group [{name}] has no consistent point up to that time; {}", self.range()));
+            || Error::illegal_argument(format!("{} has no consistent point up to that time; {}", named_group(name), self.range()));
         let last = points.last().ok_or_else(none)?;
         let warning = self.contact.check(self.group, last, millis)?;
         let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.is_running());

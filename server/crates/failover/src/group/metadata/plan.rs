@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCK_START, PROVIDED_NAME};
-use tandem_common::{Context, Error, IndexUuid, Result, Settings, feature_level, join_in_batches};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, join_in_batches};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::resync::{self, Leader};
 use tandem_following::retired::highest_op_terms;
@@ -159,7 +159,7 @@ pub(super) async fn plan(
 /// position and the rank of each, by its UUID on the leader.
 fn order_bootstraps(state: &ClusterState, there: &LeaderState, wanted: &mut [Wanted<'_>]) -> BTreeMap<IndexUuid, (usize, RecoveryRank)> {
     let new: Vec<&IndexMetadata> = wanted.iter().filter(|one| !matches!(one.here, Here::Member(..))).map(|one| &**one.leader).collect();
-    if new.is_empty() || state.feature_level < feature_level::ORDERED_RESTORE {
+    if new.is_empty() {
         return BTreeMap::new();
     }
 

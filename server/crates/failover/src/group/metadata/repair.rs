@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_following::resync::Leader;
 use tandem_following::{CcrServices, roles};
 use tandem_protection::faults::{self, NodeCondition};
@@ -68,5 +68,5 @@ pub(super) async fn check(
         let lineage = to_bytes(&Lineage::new(metadata.history.clone()))?;
         remote.compare_history(wire::CompareHistoryRequest { shard: Some(shard), lineage, max_seq_no: SeqNo::NONE.0 }, ASK_LIMIT).await?;
     }
-    Ok(if state.feature_level >= feature_level::HANDOVER { RetiredReason::Damaged } else { RetiredReason::OtherHistory })
+    Ok(RetiredReason::Damaged)
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject};
 use tandem_following::{CcrServices, lineage};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -74,7 +75,7 @@ pub async fn answer_watch_group(
         if follows_caller(&state, &group) {
             let here = &state.cluster_name;
             let name = &group.name;
-            return Err(Error::ShardNotReady { reason: format!("cluster [{here}] follows replication group [{name}] of its caller") });
+            return Err(Error::ShardNotReady { reason: format!("cluster [{here}] follows {} of its caller", named_group(name)) });
         }
 
         let follower = Follower::of(&services.access, context, &request.role, &[])?;

@@ -7,7 +7,7 @@ use crate::group::standby;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{IndexUuid, Result, feature_level};
+use tandem_common::{IndexUuid, Result};
 use tandem_following::resync::has_seen_restore;
 use tandem_following::{CcrServices, leader, lineage, roles};
 use tandem_proto::history::ShardRef;
@@ -130,7 +130,7 @@ pub(super) async fn watch(
         position: lineage::read(&response.position),
         fingerprint: response.fingerprint,
         definitions: own.map(|own| standby::read(state, own, &response)).transpose()?,
-        partner: Some(response.partner).filter(|name| !name.is_empty() && state.feature_level >= feature_level::THIRD_REGIONS),
+        partner: Some(response.partner).filter(|name| !name.is_empty()),
         indices: response.indices.into_iter().map(read).collect::<Result<_>>()?,
         followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
     }))

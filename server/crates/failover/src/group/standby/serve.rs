@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use tandem_action::Services;
 use tandem_common::json::to_bytes;
-use tandem_common::{Error, Result, feature_level};
+use tandem_common::{Error, Result};
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
@@ -63,18 +63,10 @@ impl Offer {
 
     /// Returns the kinds that the caller does not have as they are here; nothing if it has no standby group.
     pub(crate) async fn into_bytes(mut self, request: &wire::WatchGroupRequest) -> Result<Bytes> {
-        let Some((state, _)) = self.source.take() else { return Ok(Bytes::new()) };
-        self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
-
-        state.templates.check_follower_level(&self.definitions, request.feature_level)?;
-        let level = request.feature_level;
-        state.check_pipelines_for_standby(&self.definitions, level)?;
-        if level < feature_level::ARCHIVE_FORMAT_2 && state.archive.config.as_ref().is_some_and(|config| config.encrypt) {
-            return Err(Error::illegal_argument(
-                "the leader's archive is encrypted, and this standby would continue it unencrypted; upgrade the standby to 0.12 first",
-            ));
+        if self.source.is_none() {
+            return Ok(Bytes::new());
         }
-
+        self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
         to_bytes(&self.definitions)
     }
 }

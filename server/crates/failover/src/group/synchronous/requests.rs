@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SeqNo, Subject, log};
 use tandem_following::CcrServices;
 use tandem_indices::history::confirmations::{Awaited, Link, WaitStats};
@@ -25,7 +26,7 @@ tandem_action::requests! {
     GetReports(version: u64, goals: Vec<(IndexUuid, Goal)>) -> Vec<ShardReport>, "Synchronous/Report" => "Synchronous/Reports" {
         local_reports(services, version, &goals).await
     }
-    /// The standby of this group shuts down. Needs feature level 12.
+    /// The standby of this group shuts down.
     RecordShutdown(group: String) -> (), "Synchronous/Shutdown" => "Synchronous/Shutdown" {
         stalls::record_shutdown(services, group);
         Ok(())
@@ -40,7 +41,7 @@ tandem_action::requests! {
 #[tandem_common::boxed]
 pub(crate) async fn announce_shutdown(services: &CcrServices, state: &ClusterState, caller: &Peer, group: &str) -> Result<()> {
     if !state.groups.get(group).is_some_and(|group| !group.is_followed() && group.peer.uuid == caller.uuid) {
-        return Err(Error::illegal_argument(format!("cluster [{}] is not the standby of replication group [{group}]", caller.name)));
+        return Err(Error::illegal_argument(format!("cluster [{}] is not the standby of {}", caller.name, named_group(group))));
     }
     log::info!(group, standby = caller.name, "the standby shuts down");
     let context = Context::background(super::ACTION);

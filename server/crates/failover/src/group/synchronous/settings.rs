@@ -12,6 +12,7 @@ use tandem_action::admin::publish::publish;
 use tandem_action::admin::{Acknowledged, put_settings};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
@@ -85,11 +86,8 @@ pub(crate) async fn release_group(
     }
 
     if fences.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited()) && !accept_data_loss {
-        return Err(Error::illegal_argument(format!(
-            "replication group [{}] has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
-             [accept_data_loss=true]",
-            group.name, group.peer.name
-        )));
+        return Err(Error::illegal_argument(format!("{} has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
+             [accept_data_loss=true]", named_group(&group.name), group.peer.name)));
     }
 
     release(services, context, &state, &fences, accept_data_loss).await

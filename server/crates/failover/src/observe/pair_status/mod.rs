@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tandem_api::protection::{ProtectionState, ProtectionStatus};
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, Result, feature_level};
+use tandem_common::{Action, Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_protection::observations::Observed;
 use tandem_protection::pair::{self, PeerAnswer, Reader, Reports};
@@ -148,14 +148,11 @@ async fn ask_peer(services: &CcrServices, group: &Group, purpose: ReportPurpose)
         Err(error) if error.is_revocation_by(&group.peer.name) => return PeerAnswer::Revoked,
         Err(error) => return PeerAnswer::Unreachable(error.to_string()),
     };
-    match peers::identify_with_level(services, &remote, CONNECT_TIMEOUT).await {
+    match peers::identify(services, &remote, CONNECT_TIMEOUT).await {
         Err(error) if error.is_revocation_by(&group.peer.name) => return PeerAnswer::Revoked,
         Err(error) => return PeerAnswer::Unreachable(error.to_string()),
-        Ok((reached, _)) if reached.uuid != group.peer.uuid => {
+        Ok(reached) if reached.uuid != group.peer.uuid => {
             return PeerAnswer::Unreachable("another cluster answers at its address".into());
-        }
-        Ok((_, level)) if level < feature_level::PROTECTION_STATUS => {
-            return PeerAnswer::NotUpgraded;
         }
         Ok(_) => {}
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_protection::observations::other_cluster;
@@ -25,7 +26,7 @@ pub(crate) fn refuse_halted_index(name: &str, entry: &ReplicationEntry) -> Resul
 /// Refuses a group that will not catch up by itself.
 pub(crate) fn refuse_halted(state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_paused() {
-        return Err(Error::illegal_argument(format!("replication group [{}] is paused: {}; resume it first", group.name, group.reason)));
+        return Err(Error::illegal_argument(format!("{} is paused: {}; resume it first", named_group(&group.name), group.reason)));
     }
     refuse_lost_history(state, group)
 }

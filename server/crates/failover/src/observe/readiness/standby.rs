@@ -4,6 +4,7 @@ use super::{ACTION, ASK_LIMIT, LAG_MAX, of_group};
 use crate::peers::{self, calls, calls::GetReadiness, calls::Verdict};
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access;
@@ -70,7 +71,7 @@ pub(crate) async fn answer_leader(services: &CcrServices, caller: &Peer, name: &
     let state = services.cluster.state();
     if !state.followed_group(name).is_ok_and(|group| group.peer.uuid == caller.uuid) {
         let (here, there) = (&state.cluster_name, &caller.name);
-        return Err(Error::illegal_argument(format!("cluster [{here}] does not follow replication group [{name}] of [{there}]")));
+        return Err(Error::illegal_argument(format!("cluster [{here}] does not follow {} of [{there}]", named_group(name))));
     }
     let found = of_group(services, &Context::background(ACTION), name, LAG_MAX).await?;
     let problems = found.findings.problems.into_iter().map(|problem| (problem.kind.readiness_word().to_owned(), problem.reason));

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
 use tandem_common::units::format_time;
-use tandem_common::{Backoff, Context, Error, Result, Subject, feature_level, retry};
+use tandem_common::{Backoff, Context, Error, Result, Subject, retry};
 use tandem_following::CcrServices;
 use tandem_following::rules::RuleRequest;
 use tandem_state::definitions::{Digests, Mismatch};
@@ -61,9 +61,8 @@ impl Change {
         let mut options = protecting(before.options.clone());
         let choice = request.without_standby.or(request.standby.without_standby).or(request.leader.without_standby);
         options.synchronous = !request.is_asynchronous();
-        let level = state.feature_level.min(request.leader.facts.feature_level);
-        options.refuse_stale_reads = options.synchronous && level >= feature_level::PAIR_OPERATIONS;
-        options.refuse_writes_if_replaced = level >= feature_level::REPLACED_LEADERS;
+        options.refuse_stale_reads = options.synchronous;
+        options.refuse_writes_if_replaced = true;
         let falls_back = options.synchronous && choice == Some(WithoutStandby::Continue);
         options.alone_after.limit = falls_back.then(|| before.options.alone_after.limit.unwrap_or(ALONE_AFTER));
 

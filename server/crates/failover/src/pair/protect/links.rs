@@ -18,7 +18,7 @@ use tandem_common::settings::catalogue::{
     DELETE_WITH_LEADER, KEEP_DELETED, REMOTE_FINGERPRINTS, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS,
 };
 use tandem_common::units::format_time;
-use tandem_common::{Context, ErrorClass, Result, Settings, feature_level, join_all};
+use tandem_common::{Context, ErrorClass, Result, Settings, join_all};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -161,7 +161,7 @@ impl Links {
         let Some(group) = state.groups.get(GROUP) else { return };
         let Peer { uuid, name } = &group.peer;
         let is_replaced = share.role == Role::Leader && request.replaced().is_some_and(|old| old.peer.uuid == *uuid);
-        if !is_replaced || !share.obstacles.is_empty() || state.feature_level < feature_level::REVOKED_CLUSTERS {
+        if !is_replaced || !share.obstacles.is_empty() {
             return;
         }
         let here = &state.cluster_name;
@@ -173,11 +173,8 @@ impl Links {
         }
     }
 
-    /// Release 0.11 has left a replaced cluster the trust, the roles and the allowlist entries of a standby.
+    /// In data of release 0.11, a replaced cluster still has the trust, the roles and the allowlist entries of a standby.
     fn revoke_former_standbys(&mut self, state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) {
-        if state.feature_level < feature_level::REVOKED_CLUSTERS {
-            return;
-        }
         for (uuid, cluster) in trusted_clusters(state) {
             let name = &cluster.name;
             let is_allowed = state.check_standby_consent(&Peer { uuid: uuid.clone(), name: name.clone() }).is_ok();
@@ -193,8 +190,7 @@ impl Links {
     fn revoke_lost_witness(&mut self, state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) {
         let Some(Peer { uuid, name }) = state.leads.record(GROUP).map(|record| &record.terms.witness) else { return };
         let is_in_use = is_present(state, request, connections, uuid) || trusted_clusters(state).contains_key(uuid);
-        let can_revoke = state.security.is_some() && state.feature_level >= feature_level::REVOKED_CLUSTERS;
-        if can_revoke && !is_in_use && !state.revoked_clusters.contains(uuid) {
+        if state.security.is_some() && !is_in_use && !state.revoked_clusters.contains(uuid) {
             share.steps.push(format!("{} revokes its former witness {name}, whose UUID is {uuid}.", state.cluster_name));
             self.revocations.push(Revocation::Revoke(uuid.clone()));
         }

@@ -1,10 +1,10 @@
 //! The leader's side. It tells a follower only whether a trial fails, and never why.
 
-use crate::peers::{identify, last_known_level};
+use crate::peers::identify;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::trials::{self, About, Failing, Kind, Trial};
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_indices::history::guard::{CHANGES, Follower};
 use tandem_state::ClusterState;
@@ -33,10 +33,6 @@ pub(crate) async fn needs_of_standby(
         asked.push(identify(services, remote, CONNECTION_LIMIT));
     }
     let reached = tandem_common::join_all(asked).await;
-    // An earlier release cannot read this kind.
-    if last_known_level(services, &group.peer.uuid).is_none_or(|level| level < feature_level::CA_ROTATION) {
-        needs.retain(|trial| trial.kind != Kind::ClientCa);
-    }
     let witness = state.leads.record(&group.name).map(|record| &record.terms.witness.uuid);
     for (remote, peer) in remotes.iter().zip(reached) {
         if let Ok(peer) = peer

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use tandem_action::trials::{self, FileUsers, Kind, Trial};
-use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_following::roles;
 use tandem_security::authentication::config::SignInConfig;
@@ -123,9 +122,7 @@ impl Plan {
             }
         }
         trials::sign_in_files(state).into_iter().for_each(|path| self.add(Kind::SignInFile, path));
-        if let Some(config) = sign_in_config(state)
-            && state.feature_level >= feature_level::SIGN_IN_KEYS
-        {
+        if let Some(config) = sign_in_config(state) {
             let config = SignInConfig::parse(config, Path::new(""));
             config.domains_with_published_keys().into_iter().for_each(|domain| self.add(Kind::SignInKeys, domain));
         }
