@@ -89,7 +89,8 @@ impl Copier<'_> {
         let limits = Limits { count: 1, bytes: 1 };
         let renew =
             |uuid, shard: u32| ReadFeed(uuid, shard, self.alter.progress.positions[shard as usize], limits, Some(lease(self.alter)));
-        ask_primaries(self.services, self.context, &self.old, renew).await.map(drop)
+        ask_primaries(self.services, self.context, &self.old, renew).await?;
+        Ok(())
     }
 
     /// Applies about `count` changes, and none after the operations `ends`.

@@ -14,7 +14,7 @@ use tandem_action::write::staged::{self, CopiedDocument};
 use tandem_api::alter::{AlterPlan, AlterRequest};
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, DISK_THRESHOLD, FINAL_PIPELINE, NUMBER_OF_REPLICAS};
 use tandem_common::units::format_bytes;
-use tandem_common::{Context, Error, ErrorClass, Result, blocking, feature_level};
+use tandem_common::{Context, Error, ErrorClass, Result, blocking};
 use tandem_following::CcrServices;
 use tandem_following::changes::ask_primaries;
 use tandem_mapping::{DocumentLimits, Mapping, ParseMode};
@@ -47,7 +47,7 @@ pub(crate) async fn make(
     check_rate(request.documents_per_second)?;
     let mut new = shape::new_index(&state, old, request)?;
     dictionaries::check(services, context, &new.settings, &new.mapping.to_json(), new.mapping.token_rule()).await?;
-    vector_format::choose(services, context, &mut new).await;
+    vector_format::choose(&mut new);
     let changes_matching = request.pipeline.is_some() || shape::changes_matching(old, &new);
     let options = AlterOptions {
         mappings: Value::Object(request.mappings.clone().unwrap_or_default()).to_string(),
@@ -135,11 +135,9 @@ fn blockers(state: &ClusterState, old: &IndexMetadata, new: &CreateIndex) -> Vec
         ),
     ];
     let mut blockers: Vec<String> = rules.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason.to_owned()).collect();
-    let checks = [
-        state.require_feature_level(feature_level::ALTER, "online reindex"),
-        resolve::refuse_blocked(&old.name, [state.metadata_blocks(old), state.read_blocks(old)].concat()),
-    ];
-    blockers.extend(checks.into_iter().filter_map(Result::err).map(|error| error.to_string()));
+    if let Err(error) = resolve::refuse_blocked(&old.name, [state.metadata_blocks(old), state.read_blocks(old)].concat()) {
+        blockers.push(error.to_string());
+    }
     blockers
 }
 
@@ -161,9 +159,6 @@ async fn check_followers(services: &CcrServices, context: &Context, old: &IndexM
     let state = services.cluster.state();
     let peer = state.group_of_leader(old).map(|group| &group.peer.uuid);
     let followers = followers(services, context, old).await?;
-    if peer.is_some() || !followers.is_empty() {
-        plan.blockers.extend(vector_format::find_blocker(services, context).await);
-    }
     let shards = ask_primaries(services, context, old, GetFollowers).await?;
     for consumer in shards.into_iter().flat_map(|shard| shard.consumers).collect::<BTreeSet<_>>() {
         plan.warnings.push(format!(

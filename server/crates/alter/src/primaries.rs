@@ -141,8 +141,10 @@ pub(crate) async fn index_use(services: &CcrServices, context: &Context, uuid: &
 
 /// Waits until this node has the cluster state `version`.
 pub(crate) async fn await_state(services: &CcrServices, context: &Context, version: u64) -> Result<()> {
-    let reached = services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await;
-    reached.ok_or_else(|| Error::Timeout { reason: "a node lags behind the cluster state".to_owned() })
+    if !services.cluster.wait_until(context, |state| state.version >= version).await {
+        return Err(Error::Timeout { reason: "a node lags behind the cluster state".to_owned() });
+    }
+    Ok(())
 }
 
 fn text(source: &[u8]) -> Option<String> {

@@ -101,7 +101,8 @@ impl Workflow for AlterWorkflow {
                 }
             };
             let command = AlterCommand::Change { target: alter.target, revision: Some(alter.revision), change };
-            submit(&self.0, &Context::background(ACTION), command).await.map(drop)
+            submit(&self.0, &Context::background(ACTION), command).await?;
+            Ok(())
         })
     }
 }
@@ -163,8 +164,8 @@ fn started_copies(state: &ClusterState, index: &IndexMetadata) -> usize {
 
 #[tandem_common::boxed]
 async fn prepare(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
-    let has_started = |state: &ClusterState| (started_copies(state, &copier.new) > 0).then_some(());
-    if copier.services.cluster.wait_for(&copier.context.within(ATTEMPT_TIME), has_started).await.is_none() {
+    let has_started = |state: &ClusterState| started_copies(state, &copier.new) > 0;
+    if !copier.services.cluster.wait_until(&copier.context.within(ATTEMPT_TIME), has_started).await {
         return waiting("a primary shard of the new index has not started");
     }
     if let Some(cluster) = lagging_follower(copier).await? {

@@ -85,10 +85,6 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
     let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());
     let settings = settings_of(&state, &request, key.text())?;
-    let was_encrypted = state.archive.config.as_ref().is_some_and(|config| config.encrypt);
-    if settings.encrypt && !was_encrypted {
-        crate::standby::require_format_2(services, context, &state).await?;
-    }
     let repository = services.repositories.get(&state, &settings.repository).await?;
     // A key that only a response shows is lost with that response, and the archive would run with a key that nobody has.
     if is_made && !request.dry_run {
@@ -191,7 +187,8 @@ pub async fn stop(services: &CcrServices, context: &Context) -> Result<Option<Fl
 
 /// Commits a command with a fresh timeout, because the repository may have used up the request's.
 async fn submit(services: &CcrServices, context: &Context, command: ArchiveCommand) -> Result<()> {
-    services.cluster.submit(&context.within(context.timeout), Command::Archive(Box::new(command))).await.map(drop)
+    services.cluster.submit(&context.within(context.timeout), Command::Archive(Box::new(command))).await?;
+    Ok(())
 }
 
 fn settings_of(state: &ClusterState, request: &StartRequest, key: KeyText) -> Result<StartArchive> {

@@ -1,22 +1,17 @@
 //! Keeps the timelines in step with the roles in a pair. The cluster manager acts once for each timeline and peer.
 
-use crate::control::{self, StartRequest};
 use crate::format::{TimelineEnd, TimelineStore, keys};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Result, feature_level, log};
-use tandem_failover::peer_feature_level;
+use tandem_common::{Result, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::archive::Succession;
 
-const ACTION: Action = Action("internal:archive/pair");
 /// How often a node checks whether it has become the cluster manager.
 const MANAGER_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure, unless the roles change.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
-/// How long the peer may take to tell its feature level.
-const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many timelines before the leader's a standby looks at.
 const ANCESTORS_MAX: usize = 100;
 
@@ -28,14 +23,12 @@ struct Pairing {
     peer_uuid: String,
 }
 
-/// Returns `None` without a pair or an archive, and until the leader has a timeline of its own.
+/// Returns `None` except on a standby whose leader has an archive with a timeline of its own.
 fn pairing(state: &ClusterState) -> Option<Pairing> {
     let config = state.archive.config.as_ref()?;
-    let group = state.standby_group()?;
-    let leader = if group.is_followed() { &group.peer.uuid } else { &state.cluster_uuid };
-    let timeline = config.timeline.as_ref().filter(|timeline| timeline.cluster_uuid == *leader)?;
-    let is_due = group.is_followed() || (config.is_on && timeline.ended.is_none());
-    is_due.then(|| Pairing { repository: config.repository.clone(), timeline: timeline.id.clone(), peer_uuid: group.peer.uuid.clone() })
+    let group = state.standby_group().filter(|group| group.is_followed())?;
+    let timeline = config.timeline.as_ref().filter(|timeline| timeline.cluster_uuid == group.peer.uuid)?;
+    Some(Pairing { repository: config.repository.clone(), timeline: timeline.id.clone(), peer_uuid: group.peer.uuid.clone() })
 }
 
 /// Runs until the node stops.
@@ -76,22 +69,12 @@ async fn reconcile_until_done(services: &CcrServices, pairing: &Pairing) {
 #[tandem_common::boxed]
 async fn reconcile(services: &CcrServices, pairing: &Pairing) -> Result<()> {
     let state = services.cluster.state();
-    let Some(group) = state.standby_group() else { return Ok(()) };
+    if !state.standby_group().is_some_and(|group| group.is_followed()) {
+        return Ok(());
+    }
     let store =
         TimelineStore { repository: services.repositories.get(&state, &pairing.repository).await?, timeline: pairing.timeline.clone() };
-    if group.is_followed() {
-        return end_own_timelines(&store, &state.cluster_uuid).await;
-    }
-    // A standby of an earlier release may have replaced the former leader. With encryption it is refused instead.
-    let record = store.describe().await?;
-    if record.continues_parent()
-        && !record.is_encrypted
-        && peer_feature_level(services, group, PEER_TIMEOUT).await? < feature_level::ARCHIVE_FORMAT_2
-    {
-        log::info!(standby = group.peer.name, "the standby cannot read this timeline of the archive, so another begins");
-        control::start(services, &Context::background(ACTION), StartRequest { new_timeline: true, ..StartRequest::default() }).await?;
-    }
-    Ok(())
+    end_own_timelines(&store, &state.cluster_uuid).await
 }
 
 /// Records that this standby has given up the timelines that it wrote before the `leader`'s. It may have archived more after the

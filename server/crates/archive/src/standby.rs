@@ -5,15 +5,11 @@ use crate::format::TimelineStore;
 use crate::read::reach::IDLE_MILLIS;
 use crate::write::call;
 use std::time::Duration;
-use tandem_action::ask::ask;
-use tandem_action::requests::GetFollowerLevels;
 use tandem_common::env::clock;
 use tandem_common::units::iso_time;
-use tandem_common::{Context, Error, Result, feature_level, join_all, poll_until};
+use tandem_common::{Result, join_all, poll_until};
 use tandem_failover::observe::readiness::trials::Leader;
-use tandem_failover::peer_feature_level;
 use tandem_following::CcrServices;
-use tandem_state::ClusterState;
 use tandem_state::archive::ArchiveConfig;
 
 /// How long a node may take to look.
@@ -37,35 +33,6 @@ async fn written_millis(services: &CcrServices, name: &str, timeline: &str) -> R
     let store = TimelineStore { repository: services.repositories.get(&state, name).await?, timeline: timeline.to_owned() };
     let Some(record) = store.find().await? else { return Ok(None) };
     Ok(Some(store.newest().await?.map_or(record.began_millis, |newest| newest.at_millis)))
-}
-
-/// Refuses encryption unless this cluster and its standby can both write it.
-#[tandem_common::boxed]
-pub(crate) async fn require_format_2(services: &CcrServices, context: &Context, state: &ClusterState) -> Result<()> {
-    state.require_feature_level(feature_level::ARCHIVE_FORMAT_2, "an encrypted archive")?;
-    let Some(group) = state.standby_group() else { return Ok(()) };
-    let level = match peer_feature_level(services, group, ASK_LIMIT).await {
-        // A leader needs no connection to its standby, which states its level in its own calls.
-        Err(error) => stated_level(services, context, state, &group.peer.uuid).await.ok_or(error),
-        answered => answered,
-    };
-    let blocker = match level {
-        Ok(level) if level >= feature_level::ARCHIVE_FORMAT_2 => return Ok(()),
-        Ok(_) => "runs an earlier release; upgrade it first".to_owned(),
-        Err(error) => format!("has not called this cluster lately, and cannot be asked for its release: {error}"),
-    };
-    Err(Error::illegal_argument(format!("[encrypt] needs a standby that can continue the archive, and [{}] {blocker}", group.peer.name)))
-}
-
-/// Returns the highest feature level that a follower cluster has stated to any node. The level of a cluster never falls.
-#[tandem_common::boxed]
-async fn stated_level(services: &CcrServices, context: &Context, state: &ClusterState, cluster_uuid: &str) -> Option<u32> {
-    let mut asked = Vec::new();
-    for node in state.nodes.keys() {
-        asked.push(ask::<GetFollowerLevels>(services, context, node, GetFollowerLevels, ASK_LIMIT));
-    }
-    let answers = join_all(asked).await;
-    answers.into_iter().flatten().filter_map(|levels| levels.get(cluster_uuid).copied()).filter(|level| *level > 0).max()
 }
 
 /// Returns why this standby could not go on with its leader's archive.

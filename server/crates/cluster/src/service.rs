@@ -154,8 +154,10 @@ impl ClusterService {
     /// The node has not joined by the context's deadline.
     #[tandem_common::boxed]
     pub async fn joined(&self, context: &Context) -> Result<()> {
-        let member = self.wait_for(context, |state| discovery::is_member(state, &self.node).then_some(())).await;
-        member.ok_or_else(|| self.contacts.not_discovered())
+        if !self.wait_until(context, |state| discovery::is_member(state, &self.node)).await {
+            return Err(self.contacts.not_discovered());
+        }
+        Ok(())
     }
 
     /// Like `joined`, but fails early if no known host responds.
@@ -390,6 +392,12 @@ impl ClusterService {
             }
         };
         clock::timeout(context.remaining(), search).await.flatten()
+    }
+
+    /// Waits until `condition` holds for a cluster state. Returns `false` if the request's time ran out first.
+    pub async fn wait_until(&self, context: &Context, mut condition: impl FnMut(&ClusterState) -> bool) -> bool {
+        let found = self.wait_for(context, move |state| if condition(state) { Some(()) } else { None });
+        found.await.is_some()
     }
 
     /// Calls `look` with each new cluster state, and after the time that it returns: a node can become the cluster manager without a

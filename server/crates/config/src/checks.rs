@@ -47,7 +47,7 @@ pub(crate) fn idle_roles(config: &Config) -> impl Iterator<Item = String> + use<
 
 fn is_host_and_port(seed: &str) -> bool {
     let has_no_port = seed.ends_with(']') || seed.parse::<IpAddr>().is_ok();
-    let port = seed.rsplit_once(':').filter(|_| !has_no_port).map(|(_, port)| port);
+    let port = if has_no_port { None } else { seed.rsplit_once(':').map(|(_, port)| port) };
     !seed.contains(['/', ' ', '"', '\'', ',']) && port.is_none_or(|port| port.parse::<u16>().is_ok())
 }
 

@@ -2,7 +2,7 @@
 
 use super::data_folder;
 use std::path::{Path, PathBuf};
-use tandem_common::env::fs;
+use tandem_common::env::{fs, mounts};
 
 /// The variable that the image sets to the root of its files.
 pub(crate) const VARIABLE: &str = "TANDEM_IMAGE";
@@ -17,9 +17,8 @@ pub(crate) struct Image {
 
 impl Image {
     pub(crate) fn at(root: &str) -> Self {
-        let (root, table) = (PathBuf::from(root), fs::read(Path::new("/proc/self/mountinfo")).unwrap_or_default());
-        let table = String::from_utf8_lossy(&table);
-        let points = table.lines().filter_map(|line| line.split(' ').nth(4)).map(|point| PathBuf::from(point.replace("\\040", " ")));
+        let root = PathBuf::from(root);
+        let points = mounts::list().into_iter().map(|mount| mount.mount_point);
         let mounts = points.filter(|point| *point != root && point.starts_with(&root)).collect();
         Self { root, mounts }
     }

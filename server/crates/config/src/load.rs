@@ -106,21 +106,27 @@ impl<'a> Loader<'a> {
         for (name, value) in environment {
             let ignored = || format!("the variable {name} is not a setting and was ignored");
             let key = if name.contains("_INITIAL_ADMIN_PASSWORD") || (name == "DISABLE_SECURITY_PLUGIN" && value == "false") {
-                self.config.security_variables.extend((!value.is_empty()).then(|| name.clone()));
+                if !value.is_empty() {
+                    self.config.security_variables.push(name.clone());
+                }
                 None
             } else if name == "DISABLE_SECURITY_PLUGIN" && value == "true" {
                 Some(SECURITY_DISABLED.key.to_owned())
             } else if name == "TANDEM_JOIN_TOKEN" {
                 self.config.join_token = (!value.is_empty()).then(|| JoinToken::parse(&value)).transpose()?;
                 None
-            } else if let Some(rest) = name.strip_prefix("TANDEM_").filter(|_| !variables::NOT_SETTINGS.contains(&name.as_str())) {
+            } else if let Some(rest) = name.strip_prefix("TANDEM_") && !variables::NOT_SETTINGS.contains(&name.as_str()) {
                 let key = variables::key_of_variable(rest);
                 // Not an error: Kubernetes injects such variables for a service named `tandem`.
-                self.config.warnings.extend(key.is_none().then(ignored));
+                if key.is_none() {
+                    self.config.warnings.push(ignored());
+                }
                 key
             } else if variables::has_form_of_setting(&name) {
                 let is_meant = self.image.is_some() || variables::is_meant_as_setting(&name);
-                self.config.warnings.extend((!is_meant).then(ignored));
+                if !is_meant {
+                    self.config.warnings.push(ignored());
+                }
                 is_meant.then(|| name.clone())
             } else {
                 None
@@ -166,9 +172,13 @@ impl<'a> Loader<'a> {
 
     /// Returns the file to read, and notes the configuration folder if OpenSearch's conventions name one.
     fn choose_file(&mut self, usual: Option<PathBuf>) -> Option<PathBuf> {
+        if self.sources.file.is_some() {
+            return usual;
+        }
         let named = variable(self.sources, "OPENSEARCH_PATH_CONF").map(PathBuf::from);
-        let mounted = || self.image.as_ref()?.configuration().filter(|_| usual.is_none());
-        let Some(folder) = named.or_else(mounted).filter(|_| self.sources.file.is_none()) else { return usual };
+        let mounted = || if usual.is_none() { self.image.as_ref()?.configuration() } else { None };
+        let Some(folder) = named.or_else(mounted) else { return usual };
+
         let file = folder.join(FILE_NAME);
         if self.config.is_upgraded {
             let (folder, file) = (folder.display(), file.display());
@@ -263,7 +273,8 @@ impl<'a> Loader<'a> {
         let paths = given.as_ref().map(|(value, _)| text_of(value));
         let first = paths.as_deref().map(|paths| paths.split(',').next().unwrap_or(paths).trim().to_owned());
         let is_above_file = matches!(given, Some((_, Origin::Environment(_) | Origin::CommandLine)));
-        let of_image = self.image.as_ref().filter(|_| !is_above_file).map(|image| image.data(first.as_deref()).display().to_string());
+        let image = if is_above_file { None } else { self.image.as_ref() };
+        let of_image = image.map(|image| image.data(first.as_deref()).display().to_string());
         let Some(chosen) = former.or(of_image).or(first).filter(|chosen| Some(chosen) != paths.as_ref()) else { return };
         if let Some(paths) = paths {
             self.config.warnings.push(format!(
@@ -302,7 +313,7 @@ impl<'a> Loader<'a> {
         if self.config.is_upgraded {
             return;
         }
-        if let Some(name) = net::host_name().filter(|_| self.config.node_name().is_none()) {
+        if self.config.node_name().is_none() && let Some(name) = net::host_name() {
             self.set_default(NODE_NAME.key, name);
         }
         // The file in OpenSearch's image sets this, and the services that keep that file rely on it.
@@ -314,7 +325,9 @@ impl<'a> Loader<'a> {
         if !is_chosen && self.image.as_ref().is_some_and(is_swapped) {
             self.set_default(NETWORK_HOST.key, "0.0.0.0".to_owned());
             let warning = format!("[{NETWORK_HOST}] is 0.0.0.0, as in OpenSearch's image: whoever reaches the container reaches this node");
-            self.config.warnings.extend(self.config.insecure.then_some(warning));
+            if self.config.insecure {
+                self.config.warnings.push(warning);
+            }
         }
     }
 

@@ -48,7 +48,10 @@ impl<'de> DeserializeSeed<'de> for Node<'_> {
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
         let value = match self.shape {
-            Value::Null => return IgnoredAny::deserialize(deserializer).map(drop),
+            Value::Null => {
+                IgnoredAny::deserialize(deserializer)?;
+                return Ok(());
+            }
             Value::Mapping(_) => return deserializer.deserialize_map(self),
             Value::Sequence(_) => SettingValue::List(Vec::<String>::deserialize(deserializer)?),
             Value::Tagged(_) => return Err(D::Error::custom(format!("[{}] has a tag; put its value in quotes", self.key))),

@@ -159,7 +159,7 @@ impl Node {
             listings: Arc::default(),
             restore_points: Default::default(),
         };
-        Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::Hooks), data, _lock: lock })
+        Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::HOOKS), data, _lock: lock })
     }
 
     /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.

@@ -88,7 +88,8 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let survey = Survey::of(&repository).await?;
     let (newest, earlier) = survey.open(repository, timeline, to, own_timeline(&state)).await?;
     let (to, end) = (to.unwrap_or(i64::MAX), coverage.end_of(&state, &newest));
-    let (to, warning) = (to.min(end), coverage.warning(&state, &newest).filter(|_| to > end));
+    let warning = if to > end { coverage.warning(&state, &newest) } else { None };
+    let to = to.min(end);
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
     let mut found = events::across(&newest, &earlier, from, to).await?;
     found.retain_visible(&app.services.access, &call.context);

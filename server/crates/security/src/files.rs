@@ -92,7 +92,10 @@ fn decode(bytes: &[u8]) -> Option<String> {
         _ => return String::from_utf8(bytes.to_vec()).ok(),
     };
     let (pairs, rest) = bytes.as_chunks::<2>();
-    String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok().filter(|_| rest.is_empty())
+    if !rest.is_empty() {
+        return None;
+    }
+    String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok()
 }
 
 /// Replaces variables in keys and strings. Runs after parsing, so that a value with quotes or `#` stays one value.

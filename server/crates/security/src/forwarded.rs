@@ -39,7 +39,7 @@ pub fn with_digest(access: &AccessControl, state: &ClusterState, user: &User) ->
     User { access_digest: digest(access, state, user, &own).map(encode), ..user.clone() }
 }
 
-/// Returns a user that the caller has forwarded, as this cluster knows it. Release 0.11 sends no digest, and is taken at its word.
+/// Returns a user that the caller has forwarded, as this cluster knows it. A caller without a security document sends no digest.
 ///
 /// # Errors
 /// The caller is not the leader of this cluster, and has admitted the user by entries that were changed or deleted here.

@@ -105,7 +105,9 @@ impl Description {
 pub fn read_certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>> {
     let read: std::result::Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
     let certificates = read.ok().filter(|all| !all.is_empty()).ok_or_else(|| Error::illegal_argument("no PEM certificate was found"))?;
-    certificates.iter().try_for_each(|certificate| Description::of(certificate).map(drop))?;
+    for certificate in &certificates {
+        Description::of(certificate)?;
+    }
     Ok(certificates)
 }
 

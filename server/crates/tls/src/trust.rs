@@ -65,7 +65,8 @@ impl Trust {
             ),
             Side::Client => {
                 let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&PROVIDER)).build();
-                verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(leaf, others, time).map(drop)
+                verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(leaf, others, time)?;
+                Ok(())
             }
         }
     }

@@ -72,7 +72,8 @@ impl Workflow for QueueWorkflow {
                 Progress::Retreat(cause) => Turn::Fail(cause.to_string()),
             };
             let command = QueueCommand::Turn { id: queue.id.clone(), index: next.name.clone(), turn };
-            submit(&self.0, &Context::background(ACTION), AlterCommand::Queue(name.to_owned(), command)).await.map(drop)
+            submit(&self.0, &Context::background(ACTION), AlterCommand::Queue(name.to_owned(), command)).await?;
+            Ok(())
         })
     }
 }

@@ -48,7 +48,7 @@ async fn reason_to_skip(services: &CcrServices, context: &Context, old: &IndexMe
     let needs_change = if names_definitions {
         !has_definitions(&state, old, request)
     } else {
-        vector_format::choose(services, context, &mut new).await;
+        vector_format::choose(&mut new);
         !shape::changes(old, &new).is_empty()
     };
 

@@ -12,7 +12,7 @@ use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_api::alter::{AlterPlan, AlterRequest, SkippedIndex};
 use tandem_common::settings::catalogue::DISK_THRESHOLD;
 use tandem_common::units::format_bytes;
-use tandem_common::{Context, Error, ErrorClass, Result, feature_level, join_in_batches};
+use tandem_common::{Context, Error, ErrorClass, Result, join_in_batches};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::allocation::watermarks::Watermarks;
@@ -76,9 +76,6 @@ pub(super) async fn make(
              the oldest deleted indices are purged before their time, also those that were deleted otherwise",
             format_bytes(copied_bytes)
         ));
-    }
-    if let Err(error) = state.require_feature_level(feature_level::ALTER_QUEUES, "an alter of several indices") {
-        whole.blockers.push(error.to_string());
     }
     if state.alter_queues.get(expression).is_some_and(|queue| queue.is_running()) {
         whole.blockers = vec![format!("[{expression}] is being altered already")];

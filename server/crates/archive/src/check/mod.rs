@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, blocking, feature_level, log, retry};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, blocking, log, retry};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::archive::Check;
@@ -154,9 +154,7 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
             earlier = now;
             continue;
         }
-        if state.feature_level >= feature_level::ARCHIVED_FILES
-            && let Some(reason) = files::problem(&catalogue)
-        {
+        if let Some(reason) = files::problem(&catalogue) {
             return Err(Error::IllegalState { reason });
         }
         let whole: BTreeSet<IndexUuid> = catalogue.indices.keys().filter(|uuid| is_whole(uuid)).cloned().collect();

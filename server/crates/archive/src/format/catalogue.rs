@@ -166,7 +166,7 @@ impl Catalogue {
             managed: changed(&before.managed, &self.managed),
             streams: changed(&before.streams, &self.streams),
             definitions: (self.definitions != before.definitions).then(|| Arc::clone(&self.definitions)),
-            secrets: self.secrets.as_ref().filter(|_| self.secrets != before.secrets).cloned(),
+            secrets: if self.secrets == before.secrets { None } else { self.secrets.clone() },
             floors: (self.floors != before.floors).then(|| self.floors.clone()),
             by_query_sequence: (self.by_query_sequence != before.by_query_sequence).then_some(self.by_query_sequence),
         }

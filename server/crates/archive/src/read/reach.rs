@@ -102,7 +102,9 @@ impl Extent {
             let mark = store.mark(id).await?;
             if mark.is_consistent {
                 let earlier = || format!("the last instant before [{time}] that all shards share is [{}]", iso_time(id.at_millis));
-                warnings.extend((id != held).then(earlier));
+                if id != held {
+                    warnings.push(earlier());
+                }
                 return Ok(id);
             }
             let Some(previous) = mark.previous.filter(|previous| mark.gap.is_none() && *previous >= self.oldest) else { break };

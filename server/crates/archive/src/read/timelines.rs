@@ -327,7 +327,7 @@ impl Survey {
         let mut found: Vec<&Line> = heads.into_iter().map(|head| at_millis.map_or(head, |millis| self.leader_at(head, millis))).collect();
         found.sort_by(|one, other| one.record.id.cmp(&other.record.id));
         found.dedup_by(|one, other| one.record.id == other.record.id);
-        if let Some(millis) = at_millis.filter(|_| found.len() > 1) {
+        if found.len() > 1 && let Some(millis) = at_millis {
             found.retain(|line| line.extent.is_some_and(|extent| extent.covers(millis)));
         }
         let listed = || self.written().map(Line::summary).chain(self.problems.iter().cloned()).collect::<Vec<_>>().join("; ");
@@ -373,7 +373,8 @@ impl Survey {
             None => None,
         };
         let extent = extent.ok_or_else(|| refusal(format!("the repository has no restore point of timeline [{timeline}]")))?;
-        let family: Vec<&Line> = self.get(timeline).filter(|_| named.is_none()).into_iter().flat_map(|head| self.family(head)).collect();
+        let head = if named.is_none() { self.get(timeline) } else { None };
+        let family: Vec<&Line> = head.into_iter().flat_map(|head| self.family(head)).collect();
         let mut earlier = Vec::new();
         for (next, line) in family.iter().zip(family.iter().skip(1)) {
             let Some(extent) = line.extent else { continue };

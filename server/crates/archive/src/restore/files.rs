@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use tandem_analysis::{AnalyzerRegistry, has_word_file, read_copies};
 use tandem_common::settings::analysis::required_paths;
 use tandem_common::settings::catalogue::INDEX_ANALYSIS;
-use tandem_common::{Result, Settings, blocking, feature_level};
+use tandem_common::{Result, Settings, blocking};
 use tandem_state::definitions::{Change, Kind};
 
 /// The largest file that is compared with its archived copy.
@@ -66,9 +66,9 @@ impl Selection<'_> {
             if changes.changes.iter().any(|change| change.kind == kind && change.name == file) {
                 continue;
             }
-            if self.state.followed_standby_group().is_some() || self.state.feature_level < feature_level::ARCHIVED_FILES {
+            if self.state.followed_standby_group().is_some() {
                 return Err(refusal(format!(
-                    "[{name}] needs the analysis file [{path}], which cannot be restored on a standby or during an upgrade. Put it on every node"
+                    "[{name}] needs the analysis file [{path}], which cannot be restored on a standby. Put it on every node"
                 )));
             }
             changes.push(Change { kind: kind.to_owned(), name: file, text: Some(text) }, DefinitionAction::Create);

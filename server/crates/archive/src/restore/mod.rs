@@ -158,7 +158,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: &RestoreR
 #[tandem_common::boxed]
 pub async fn completion(services: &CcrServices, context: &Context, id: &str) -> Result<Progress> {
     let patient = Context::with_timeout(context.subject.clone(), context.action, COMPLETION_LIMIT);
-    services.cluster.wait_for(&patient, |state| (!state.snapshots.restores.contains_key(id)).then_some(())).await;
+    services.cluster.wait_until(&patient, |state| !state.snapshots.restores.contains_key(id)).await;
     Progress::of(&services.cluster.state(), id)
 }
 
@@ -200,7 +200,8 @@ fn authorize_plan(services: &CcrServices, context: &Context, plan: &Plan) -> Res
 async fn commit(services: &CcrServices, context: &Context, command: SnapshotCommand) -> Result<()> {
     let fresh =
         Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, context.timeout) };
-    Box::pin(publish(services, &fresh, Command::Snapshot(Box::new(command)))).await.map(drop)
+    Box::pin(publish(services, &fresh, Command::Snapshot(Box::new(command)))).await?;
+    Ok(())
 }
 
 /// Formats names for a warning. None is left out, because the operator has to act on each.

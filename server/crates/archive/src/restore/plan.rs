@@ -18,7 +18,7 @@ use std::time::Duration;
 use tandem_action::snapshots::restrictions;
 use tandem_common::env::clock;
 use tandem_common::ids::random_text_id;
-use tandem_common::{Context, Error, IndexUuid, Result, blocking, feature_level};
+use tandem_common::{Context, Error, IndexUuid, Result, blocking};
 use tandem_following::CcrServices;
 use tandem_repository::Repository;
 use tandem_script::renaming::Renaming;
@@ -67,7 +67,6 @@ pub(super) async fn make(services: &CcrServices, context: &Context, request: &Re
     let state = services.cluster.state();
     let mut repository = services.repositories.get(&state, &request.repository).await?;
     if let Some(millis) = request.ignore_after_millis {
-        state.require_feature_level(feature_level::RESTORE_IGNORE_AFTER, "[ignore_after]")?;
         repository = repository.as_of(millis)?;
     }
     match make_from(services, context, request, renaming, Arc::clone(&repository), coverage).await {
@@ -118,8 +117,7 @@ async fn make_from(
     let point = point_of(&selection.store.timeline, newest.unwrap_or(selection.mark));
     let definitions = changes.planned.clone();
     let mut restore = command(id, request, point.clone(), restored, changes, key.as_ref());
-    let is_ordered = state.feature_level >= feature_level::ORDERED_RESTORE;
-    let first_wave = if is_ordered { put_in_order(&state, request, &mut restore, &mut indices) } else { BTreeSet::new() };
+    let first_wave = put_in_order(&state, request, &mut restore, &mut indices);
     let estimate = tracing + duration(&state, &work, &first_wave);
 
     let Selection { extent, restorable_millis, mut warnings, .. } = selection;

@@ -50,8 +50,9 @@ impl<'a> Selection<'a> {
             At::Now if !matches!(coverage, Coverage::Until(_)) => Some(clock::wall_millis()),
             At::Now | At::Latest | At::BeforeDeletion => None,
         };
+        let own = if request.is_whole() { None } else { own_timeline(state) };
         let (mut period, earlier) = survey
-            .open(Arc::clone(&repository), request.timeline.as_deref(), time, own_timeline(state).filter(|_| !request.is_whole()))
+            .open(Arc::clone(&repository), request.timeline.as_deref(), time, own)
             .await?;
         let mut warnings = request.warnings.clone();
         let mut events = Vec::new();
@@ -122,7 +123,9 @@ impl<'a> Selection<'a> {
             let is_successor = extent.continued_millis.is_some_and(|millis| mark.at_millis < millis && other.record.continues_parent());
             let is_rival = !other.has_rejoined && !is_successor;
             let overlaps = is_rival && other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
-            warnings.extend(overlaps.then(|| format!("the archive also has timeline {}", other.summary())));
+            if overlaps {
+                warnings.push(format!("the archive also has timeline {}", other.summary()));
+            }
             if request.at == At::BeforeDeletion || survey.restorable_range(&other.record.id) != survey.restorable_range(&store.timeline) {
                 others.extend(["; there is also timeline ", other.summary().as_str()]);
             }

@@ -116,7 +116,7 @@ impl Reader {
         let id = wanted.restore.to_owned();
         open.tasks.spawn("archive-restore", async move {
             // An error means that the node is stopping.
-            let _ = states.wait_for(|state| !state.snapshots.restores.contains_key(&id)).await.map(drop);
+            let _ = states.wait_for(|state| !state.snapshots.restores.contains_key(&id)).await;
             kept.lock().remove(&id);
         });
         Arc::clone(all.entry(wanted.restore.to_owned()).or_default())

@@ -190,7 +190,7 @@ impl Chain {
         Progress {
             mark: self.newest.map(|newest| newest.number),
             restorable_from_millis: catalogue.floors.first().map(|first| first.at_millis),
-            restorable_to_millis: self.whole_until_millis.filter(|_| !catalogue.floors.is_empty()),
+            restorable_to_millis: if catalogue.floors.is_empty() { None } else { self.whole_until_millis },
             lacking: lacks.map(|(index, lack)| (index.name.clone(), lack.reason.clone())).collect(),
             gaps: self.gaps.clone(),
             base_bytes: catalogue.shards().filter_map(|(_, _, log, _)| log.base.files()).map(|base| base.bytes).sum(),

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_analysis::read_copies;
 use tandem_common::settings::analysis::{is_part_of, required_paths};
-use tandem_common::{feature_level, log};
+use tandem_common::log;
 use tandem_failover::group::standby::read_files;
 use tandem_state::ClusterState;
 use tandem_state::definitions::{Definitions, Kind};
@@ -23,9 +23,6 @@ pub(super) fn paths(state: &ClusterState) -> BTreeSet<String> {
 pub(super) fn read(state: &ClusterState) -> BTreeMap<String, Arc<str>> {
     // Word lists go first, so that no large dictionary displaces them.
     let mut files = read_files(state.analysis_files_named(archived_or_deleted(state).map(|index| &*index.settings)));
-    if state.feature_level < feature_level::ARCHIVED_FILES {
-        return files;
-    }
     for path in paths(state) {
         if files.contains_key(&path) {
             continue;

@@ -97,7 +97,7 @@ tandem_action::requests! {
         services.memory::<Rounds>().require_healthy()?;
         within(BRIEF_LIMIT, services.memory::<Rounds>().catch_up(None, QueuedPoints::Write)).await
     }
-    /// Takes a restore point, and does not wait until it is written. Returns whether it has. Nodes of 0.11 do not know it.
+    /// Takes a restore point, and does not wait until it is written. Returns whether it has.
     TakePoint -> bool, "Archive/TakePoint" => "Archive/TookPoint" {
         Ok(clock::timeout(POINT_TIMEOUT, services.memory::<Rounds>().take_point()).await.unwrap_or(false))
     }
@@ -314,7 +314,7 @@ impl Rounds {
 
     async fn wait_for(&self, is_so: impl Fn(&Shared) -> bool) {
         let mut changes = self.0.subscribe();
-        changes.wait_for(is_so).await.map(drop).ok();
+        _ = changes.wait_for(is_so).await;
     }
 
     fn require_healthy(&self) -> Result<()> {

@@ -49,8 +49,8 @@ async fn read_parent(state: &ClusterState, store: &TimelineStore, record: &Timel
     }
     let store = store.sibling(&source.id);
     let (mark, catalogue) = store.open(id).await?;
-    // The former leader may be unreachable, but its mark tells whether it could continue in turn.
-    if state.feature_level.min(mark.feature_level) < feature_level::ARCHIVE_FORMAT_2 {
+    // A timeline that was written before format 2 is not continued.
+    if mark.feature_level < feature_level::ARCHIVE_FORMAT_2 {
         return Ok(None);
     }
     let based: BTreeSet<ShardKey> = catalogue

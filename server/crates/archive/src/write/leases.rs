@@ -57,7 +57,8 @@ async fn retain_from(shard: &IndexShard, from: SeqNo) -> Result<()> {
         Some(_) => shard.remove_lease(LEASE).await?,
         None => {}
     }
-    shard.add_lease(LEASE, from, LEASE).await.map(drop)
+    shard.add_lease(LEASE, from, LEASE).await?;
+    Ok(())
 }
 
 fn lease_of(shard: &IndexShard) -> Option<RetentionLease> {

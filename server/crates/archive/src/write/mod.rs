@@ -82,7 +82,7 @@ async fn run(services: CcrServices) {
         backlog.publish(&services);
         let error = outcome.as_ref().err().map(ToString::to_string);
         let has_failed_before = services.memory::<Published>().0.lock().error.is_some();
-        if let Some(error) = error.as_ref().filter(|_| !has_failed_before) {
+        if !has_failed_before && let Some(error) = &error {
             log::warn!(repository = config.repository, %error, "the archive is interrupted");
         }
         let progress = Progress { error: error.clone(), ..writer.as_ref().map(Writer::progress).unwrap_or_default() };
@@ -101,7 +101,7 @@ async fn run(services: CcrServices) {
         let resting = Box::pin(async {
             tokio::select! {
                 biased;
-                _ = services.cluster.wait_for(&paused, |state| is_changed(state).then_some(())) => {}
+                _ = services.cluster.wait_until(&paused, |state| is_changed(state)) => {}
                 () = rounds.wanted(began) => {}
             }
         });
@@ -152,7 +152,8 @@ async fn confirm(services: &CcrServices) -> Result<u64> {
 }
 
 async fn commit(services: &CcrServices, command: ArchiveCommand) -> Result<()> {
-    services.cluster.submit(&context(RAFT_LIMIT), Command::Archive(Box::new(command))).await.map(drop)
+    services.cluster.submit(&context(RAFT_LIMIT), Command::Archive(Box::new(command))).await?;
+    Ok(())
 }
 
 /// Work in a task of its own, where no budget of a request applies. Dropping this value cancels it.

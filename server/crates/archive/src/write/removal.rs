@@ -203,7 +203,8 @@ impl Removal {
         for folder in self.remove_in(&keys::bases(timeline), bases_below).await? {
             self.prune(&folder).await?;
         }
-        self.remove_in(&keys::full_marks(timeline), below).await.map(drop)
+        self.remove_in(&keys::full_marks(timeline), below).await?;
+        Ok(())
     }
 
     /// Returns the folders that have lost an object.

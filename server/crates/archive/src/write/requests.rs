@@ -26,7 +26,7 @@ tandem_action::requests! {
     StoreBase(order: BaseOrder) -> StoredBase, "Archive/Base" => "Archive/Based" {
         Job::spawn(services, "archive-base", primaries::store_base(services.clone(), order)).outcome().await
     }
-    /// Moves the leases that these primaries have forward, and adds none. Nodes of 0.11 do not know it.
+    /// Moves the leases that these primaries have forward, and adds none.
     Advance(shards: Vec<(ShardKey, SeqNo)>) -> (), "Archive/Advance" => "Archive/Retained" {
         leases::advance(services, &shards).await;
         Ok(())

@@ -99,7 +99,7 @@ impl Expiry {
 /// state that could be restored as a whole never expires. Pure.
 pub(super) fn raise_floor(catalogue: &mut Catalogue, id: MarkId, floor: Option<MarkId>, config: &ArchiveConfig) -> Option<MarkId> {
     let (spacing, expired) = (config.retention / FLOORS_MAX, newest_expired(&catalogue.floors, id, config.retention));
-    let floor = floor.max(expired.filter(|_| id.at_millis >= config.kept_until_millis));
+    let floor = if id.at_millis >= config.kept_until_millis { floor.max(expired) } else { floor };
     catalogue.floors.retain(|mark| Some(*mark) >= floor);
     if id.is_full && catalogue.is_whole() && catalogue.floors.last().is_none_or(|last| between(*last, id) >= spacing) {
         catalogue.floors.push(id);
@@ -157,7 +157,11 @@ async fn expire(store: &TimelineStore, floor: Option<MarkId>, expired: Vec<Strin
     }
     removal.expired = removal.tombstones.iter().cloned().chain(expired).collect();
     removal.floors.extend(floor.map(|floor| (store.timeline.clone(), floor)));
-    if store.repository.is_append_only() { removal.write_tombstones().await } else { removal.run().await.map(drop) }
+    if store.repository.is_append_only() {
+        return removal.write_tombstones().await;
+    }
+    removal.run().await?;
+    Ok(())
 }
 
 /// Finds the former timeline with the newest whole state that is as old as `age`. That one stays, and those before it are removed.

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
-use tandem_common::{Error, IndexUuid, NodeId, Result, SeqNo, feature_level, join_all, log};
+use tandem_common::{Error, IndexUuid, NodeId, Result, SeqNo, join_all, log};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::command::archive::ArchiveCommand;
@@ -140,7 +140,7 @@ impl Writer {
 
     pub(super) fn progress(&self) -> Progress {
         let mut warning = self.pack_problem.clone().or_else(|| self.bases.problem()).or_else(|| self.expiry.problem.clone());
-        if warning.is_none() && self.services.cluster.state().feature_level >= feature_level::ARCHIVE_FORMAT_2 {
+        if warning.is_none() {
             warning = super::files::problem(&self.chain.catalogue);
         }
         let parent = self.record.parent.as_ref().map(|parent| parent.timeline.clone());
@@ -258,7 +258,9 @@ impl Writer {
         let may_be_floor = !self.bases.renews_unchanged_shard(&catalogue);
         let news = News { catalogue, packs, events, obstacle, may_be_floor, tag: rng::next_u64() as u32 };
         let (mark, catalogue) = self.chain.next(confirmed, config_of(&present)?, news);
-        self.watch.own.extend(mark.id.is_full.then_some(mark.id));
+        if mark.id.is_full {
+            self.watch.own.insert(mark.id);
+        }
         self.store.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
         self.deletes.note(&self.chain.catalogue, &mark, &view.state);
         self.chain.extend(&mark, catalogue);
@@ -349,13 +351,12 @@ impl Writer {
         }
         let mut by_node = BTreeMap::<NodeId, Vec<(ShardKey, SeqNo)>>::new();
         let mut behind = by_node.clone();
-        let can_advance = view.state.feature_level >= feature_level::ARCHIVE_FORMAT_2;
         for (uuid, shard, _, position) in self.chain.catalogue.shards() {
             let key = (uuid.clone(), shard);
             let Some((node, seen)) = view.seen.get(&key) else { continue };
             if seen.checkpoint == position {
                 by_node.entry(node.clone()).or_default().push((key, position.seq_no.next()));
-            } else if seen.continues && can_advance {
+            } else if seen.continues {
                 behind.entry(node.clone()).or_default().push((key, position.seq_no.next()));
             }
         }

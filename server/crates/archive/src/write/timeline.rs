@@ -10,7 +10,7 @@ use super::{commit, confirm, inheritance};
 use crate::format::{Catalogue, Key, Mark, Parent, Timeline, TimelineStore};
 use tandem_common::env::clock;
 use tandem_common::ids::random_text_id;
-use tandem_common::{Error, Result, feature_level, join_in_batches, log};
+use tandem_common::{Error, Result, join_in_batches, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::archive::{ArchiveConfig, CurrentTimeline, Succession};
@@ -68,7 +68,7 @@ pub(super) async fn open(services: &CcrServices) -> Result<(Opened, Timeline)> {
 #[tandem_common::boxed]
 async fn keep_encryption(services: &CcrServices, state: &ClusterState, former: &CurrentTimeline) -> Result<()> {
     let config = config_of(state)?;
-    if config.encrypt || former.ended.is_some() || state.feature_level < feature_level::ARCHIVE_FORMAT_2 {
+    if config.encrypt || former.ended.is_some() {
         return Ok(());
     }
     let repository = services.repositories.get(state, &config.repository).await?;

@@ -123,7 +123,8 @@ async fn join_again(service: &ClusterService) -> Result<()> {
 pub(super) async fn join_if_removed(service: &ClusterService, address: &str) -> Result<()> {
     match service.peers.lease(address, lease_request(service), RENEW_LIMIT).await {
         Err(error) if error.is(ErrorKind::NotAMember) => join_at(service, address).await,
-        answer => answer.map(drop),
+        Err(error) => Err(error),
+        Ok(_) => Ok(()),
     }
 }
 
@@ -133,7 +134,8 @@ async fn join_at(service: &ClusterService, address: &str) -> Result<()> {
     }
     let request = service.join_request()?;
     log::warn!("the cluster manager has removed this node; rejoining");
-    service.peers.join(address, request, JOIN_LIMIT).await.map(drop)
+    service.peers.join(address, request, JOIN_LIMIT).await?;
+    Ok(())
 }
 
 fn renew_timeout(service: &ClusterService) -> Duration {
@@ -153,8 +155,9 @@ pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
         Some(address) => service.peers.lease(&address, request, renew_timeout(service)).await?,
     };
     let context = Context::with_timeout(tandem_common::Subject::Node, Action("internal:cluster/lease"), renew_timeout(service));
-    let reached = service.wait_for(&context, |state| (state.version >= version).then_some(())).await;
-    reached.ok_or_else(crate::raft::not_discovered)?;
+    if !service.wait_until(&context, |state| state.version >= version).await {
+        return Err(crate::raft::not_discovered());
+    }
     service.note_leads(leads, sent);
     Ok(())
 }

@@ -8,7 +8,7 @@ use crate::service::ClusterService;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, NodeId, Result, Subject, feature_level, log};
+use tandem_common::{Action, Context, NodeId, Result, Subject, log};
 use tandem_state::command::{Command, NodeLeft, UpdateFaultyDisks};
 use tandem_state::{ClusterState, DiskFault, FaultyDisk, ShardRouting};
 
@@ -51,7 +51,7 @@ pub(super) async fn run(service: ClusterService) {
 fn has_newly_full_disk(state: &ClusterState, disks: &FaultyDisks) -> bool {
     let is_new = |(node, disk): (&NodeId, &FaultyDisk)| disk.fault == DiskFault::Full && state.blocking_disk_fault(node).is_none();
     let takes_writes = |node: &NodeId| disks.get(node).is_none_or(|disk| !disk.fault.stops_writes());
-    state.feature_level >= feature_level::DISK_FAULTS && disks.iter().any(is_new) && state.nodes.keys().any(takes_writes)
+    disks.iter().any(is_new) && state.nodes.keys().any(takes_writes)
 }
 
 async fn current_faults(service: &ClusterService) -> FaultyDisks {
@@ -77,7 +77,7 @@ async fn current_faults(service: &ClusterService) -> FaultyDisks {
 async fn act_on(service: &ClusterService, disks: &FaultyDisks) -> Result<()> {
     let context = || Context::with_timeout(Subject::Node, ACTION, COMMIT_TIMEOUT);
     let mut state = service.state();
-    if state.feature_level >= feature_level::DISK_FAULTS && (*disks != state.faulty_disks || state.has_dispensable_copies()) {
+    if *disks != state.faulty_disks || state.has_dispensable_copies() {
         for (_, disk) in disks.iter().filter(|(id, disk)| **id != service.node.id && state.faulty_disks.get(*id) != Some(*disk)) {
             log::warn!(node = disk.node_name, "the disk of a node {}", disk.fault);
         }

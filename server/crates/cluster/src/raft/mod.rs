@@ -425,7 +425,8 @@ impl RaftNode {
             self.part.pacing.lock().note_heartbeat();
         }
         let response = match kind {
-            RaftKind::Append | RaftKind::Append2 | RaftKind::Append3 | RaftKind::Append5 => {
+            RaftKind::Unspecified => return Err(Error::illegal_argument("an unknown message of Raft")),
+            RaftKind::Append => {
                 serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
             }
             RaftKind::Vote => {
@@ -435,7 +436,7 @@ impl RaftNode {
                 }
                 serde_json::to_vec(&self.raft.vote(request).await)
             }
-            RaftKind::Snapshot | RaftKind::Snapshot2 | RaftKind::Snapshot3 | RaftKind::Snapshot5 => {
+            RaftKind::Snapshot => {
                 let mut request: InstallSnapshotRequest<TypeConfig> = serde_json::from_slice(message).map_err(broken)?;
                 request.data = data;
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)

@@ -83,7 +83,7 @@ impl Link {
             return Err(not_discovered());
         }
         let limit = match kind {
-            RaftKind::Snapshot5 => SNAPSHOT_CHUNK_LIMIT,
+            RaftKind::Snapshot => SNAPSHOT_CHUNK_LIMIT,
             RaftKind::Vote => VOTE_TIMEOUT,
             _ => CALL_LIMIT + part.pacing.lock().allowance(),
         };
@@ -97,7 +97,7 @@ impl Link {
     }
 
     async fn append(&self, rpc: &Append) -> tandem_common::Result<Bytes> {
-        self.send(RaftKind::Append5, rpc.vote, rpc, Bytes::new()).await
+        self.send(RaftKind::Append, rpc.vote, rpc, Bytes::new()).await
     }
 
     /// Waits for a response and parses it.
@@ -182,7 +182,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         let data = Bytes::from(std::mem::take(&mut rpc.data));
         tokio::select! {
             biased;
-            response = self.link.receive(self.link.send(RaftKind::Snapshot5, rpc.vote, &rpc, data)) => response,
+            response = self.link.receive(self.link.send(RaftKind::Snapshot, rpc.vote, &rpc, data)) => response,
             never = self.link.keep_alive(rpc.vote) => match never {},
         }
     }

@@ -182,7 +182,7 @@ impl Applied {
             self.state.note_metadata_changes(&before);
         }
         self.state.version += u64::from(changed);
-        if let Some(proposer) = batch.proposer.filter(|_| changed) {
+        if changed && let Some(proposer) = batch.proposer {
             self.state.note_proposer(proposer);
         }
         BatchOutcome { outcomes, version: self.state.version }

@@ -13,6 +13,7 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, rng};
 use tandem_common::json::to_bytes;
+use tandem_common::wording::named_group;
 use tandem_common::{Backoff, Context, Error, Result, Subject, Tasks, budget, planted, retry};
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
@@ -79,7 +80,7 @@ fn warn_if_covered(state: &ClusterState, context: &Context, command: &Command) {
     let Some(index) = command.created_index() else { return };
     for group in state.groups.values().filter(|group| group.is_followed() && !group.options.standby && group.would_cover(state, index)) {
         let (index, name, leader) = (&index.name, &group.name, &group.peer.name);
-        context.warnings.extend([format!("[{index}] is retired if [{leader}] creates that index: replication group [{name}] covers it")]);
+        context.warnings.extend([format!("[{index}] is retired if [{leader}] creates that index: {} covers it", named_group(name))]);
     }
 }
 
@@ -117,9 +118,9 @@ impl ClusterService {
 
     /// Queues a command, whole or in chunks. The future resolves to the version of the state that includes it.
     fn commit(&self, id: u64, command: Command, json: &[u8]) -> Result<BoxFuture<'_, Result<u64>>> {
-        let (state, json) = (self.state(), str::from_utf8(json).map_err(|error| Error::internal(error.to_string()))?);
+        let json = str::from_utf8(json).map_err(|error| Error::internal(error.to_string()))?;
         // Fail only this command, not the whole batch that it was forwarded in.
-        if let Err(refusal) = limits::check(json).and_then(|()| command.check_feature_level(&state)) {
+        if let Err(refusal) = limits::check(json) {
             return Ok(future::err(refusal).boxed());
         }
         if json.len() <= CHUNK_BYTES || matches!(command, Command::Chunk(_)) {

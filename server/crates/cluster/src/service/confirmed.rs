@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result, planted, units};
 use tandem_state::command::groups::GroupCommand;
 use tandem_state::command::streams::StreamCommand;
@@ -109,7 +110,7 @@ impl ClusterService {
         for group in after.groups.values() {
             let Some(part) = group.awaited_metadata() else { continue };
             let members = change.members(after, group);
-            let definitions = change.definitions.as_deref().filter(|_| group.options.standby);
+            let definitions = if group.options.standby { change.definitions.as_deref() } else { None };
             let wait =
                 Wait { cluster: self, context, group, definitions, names: members.iter().map(|(_, index)| index.name.as_str()).collect() };
             if members.is_empty() && definitions.is_none() {
@@ -145,9 +146,14 @@ impl ClusterService {
 /// new, or it has none, it waits as the group's indices do, but no longer than its own limit. `None` if the change is strict. Pure.
 fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
     let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
-        let mut parts = state.synchronous.parts_of(&index.uuid).filter(|_| !state.is_unwritten(group, index));
-        let part = parts.find(|(key, _)| **key == group.peer.uuid);
-        state.is_fenced(group, index).then_some(true).or(part.map(|(_, part)| part.state.holds_writes()))
+        if state.is_fenced(group, index) {
+            return Some(true);
+        }
+        if state.is_unwritten(group, index) {
+            return None;
+        }
+        let (_, part) = state.synchronous.parts_of(&index.uuid).find(|(key, _)| **key == group.peer.uuid)?;
+        Some(part.state.holds_writes())
     };
     let (mut deciding, mut own) = (members.to_vec(), None);
     if members.iter().all(|member| holds_writes(member).is_none()) {
@@ -259,8 +265,8 @@ impl Wait<'_> {
         let (group, follower, timeout) = (&self.group.name, &self.group.peer.name, units::format_time(self.context.timeout));
         let part = state.groups.get(group).and_then(|group| group.awaited_metadata());
         let why = match self.names.iter().find(|name| part.is_some_and(|part| part.refused_indices().contains(**name))) {
-            Some(name) => format!("cannot take the change of [{name}], for the reason in its status of replication group [{group}]"),
-            None => format!("did not confirm the change of replication group [{group}] within [{timeout}]"),
+            Some(name) => format!("cannot take the change of [{name}], for the reason in its status of {}", named_group(group)),
+            None => format!("did not confirm the change of {} within [{timeout}]", named_group(group)),
         };
         // Not `Error::Timeout`, after which callers try again.
         Error::named("timeout_exception", 504, format!("follower cluster [{follower}] {why}; it is made here, and may or may not last"))

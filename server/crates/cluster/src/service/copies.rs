@@ -157,9 +157,13 @@ impl ClusterService {
 
     /// Returns the address of a member that has the node id of `caller` and still runs.
     pub(super) async fn running_original(&self, caller: &DiscoveryNode) -> Option<String> {
+        if caller.id == self.node.id || !self.is_member() {
+            return None;
+        }
+
         let state = self.state();
         let is_other = |member: &&DiscoveryNode| member.session != caller.session && member.transport_address != caller.transport_address;
-        let member = state.nodes.get(&caller.id).filter(|_| caller.id != self.node.id && self.is_member()).filter(is_other)?;
+        let member = state.nodes.get(&caller.id).filter(is_other)?;
         self.still_runs(member).await.then(|| member.transport_address.clone())
     }
 
@@ -171,7 +175,9 @@ impl ClusterService {
     pub async fn wait_until_counted(&self, context: &Context, counts: &(dyn Fn(&ClusterState) -> bool + Sync)) -> Result<()> {
         let waiting = Context::with_timeout(tandem_common::Subject::Node, context.action, COUNTED_WAIT);
         let reason = "the leader does not count this cluster yet, or counts another with the same identity; see the status of its failover";
-        let counted = self.wait_for(&waiting, |state| counts(state).then_some(())).await;
-        counted.ok_or_else(|| Error::ShardNotReady { reason: reason.into() })
+        if !self.wait_until(&waiting, |state| counts(state)).await {
+            return Err(Error::ShardNotReady { reason: reason.into() });
+        }
+        Ok(())
     }
 }

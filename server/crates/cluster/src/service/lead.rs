@@ -54,7 +54,8 @@ impl ClusterService {
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
     pub fn check_still_holds_lead(&self, index: &str) -> Result<()> {
         planted!(LeadCheckedBeforeWait, return Ok(()));
-        self.check(index, Self::serves).map(drop).map_err(|(_, error)| error)
+        self.check(index, Self::serves).map_err(|(_, error)| error)?;
+        Ok(())
     }
 
     /// Like [`Self::check_still_holds_lead`], for a write that is applied and waits for its follower. It goes on waiting during a handover.
@@ -63,7 +64,8 @@ impl ClusterService {
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
     pub fn check_may_finish_write(&self, index: &str) -> Result<()> {
         planted!(LeadCheckedBeforeWait, return Ok(()));
-        self.check(index, Self::finishes).map(drop).map_err(|(_, error)| error)
+        self.check(index, Self::finishes).map_err(|(_, error)| error)?;
+        Ok(())
     }
 
     /// Returns the epoch in which this cluster leads an index, according to the local cluster state.
@@ -88,8 +90,10 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn wait_until_not_in_sync(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
         let is_in_sync = |candidacy: Candidacy<'_>| candidacy.other() == follower && candidacy.other_may_be_in_sync();
-        let done = self.wait_for(context, |state| (!state.lead_over(index).is_some_and(is_in_sync)).then_some(())).await;
-        done.ok_or_else(|| Error::Timeout {
+        if self.wait_until(context, |state| !state.lead_over(index).is_some_and(is_in_sync)).await {
+            return Ok(());
+        }
+        Err(Error::Timeout {
             reason: format!("the voters of the group of [{index}] have not stored its in-sync standbys in time"),
         })
     }
@@ -129,9 +133,11 @@ impl ClusterService {
         match self.check(index, check) {
             Err((blocked, _)) if blocked.is_brief() => {
                 Box::pin(clock::timeout(LEASE_WAIT.min(context.remaining()), self.wait_while(&passes))).await;
-                self.check(index, check).map(drop).map_err(|(_, error)| error)
+                self.check(index, check).map_err(|(_, error)| error)?;
+                Ok(())
             }
-            checked => checked.map(drop).map_err(|(_, error)| error),
+            Err((_, error)) => Err(error),
+            Ok(_) => Ok(()),
         }
     }
 

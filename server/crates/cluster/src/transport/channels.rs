@@ -1,6 +1,6 @@
 //! gRPC connections and single calls, with their deadline, the caller's identity and the decoding of errors.
 
-use super::link::{Compression, Link};
+use super::link::Link;
 use super::{BATCH_KEY, BUDGETED_KEY, CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
 use hyper_util::rt::TokioIo;
 use std::sync::Arc;
@@ -9,7 +9,6 @@ use tandem_common::env::clock;
 use tandem_common::env::net::ByteCounts;
 use tandem_common::{Error, Result, budget};
 use tandem_tls::{Dialer, Stream};
-use tonic::codec::CompressionEncoding;
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint, Uri};
 
@@ -53,9 +52,7 @@ macro_rules! client {
     ($client:ty) => {
         impl Client for $client {
             fn over(link: Link) -> Self {
-                let reads_gzip = link.compression == Compression::ZstandardOrGzip;
                 let client = Self::through(link.into_transport());
-                let client = if reads_gzip { client.accept_compressed(CompressionEncoding::Gzip) } else { client };
                 client.max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
             }
         }

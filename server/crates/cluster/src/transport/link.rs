@@ -16,10 +16,8 @@ pub enum Compression {
     /// Nothing is compressed.
     #[default]
     Off,
-    /// Zstandard. A node of 0.10 compresses nothing.
+    /// Zstandard.
     Zstandard,
-    /// Zstandard, and gzip from a node of 0.10, which costs that node far more.
-    ZstandardOrGzip,
 }
 
 /// A connection with its compression. Cheap to clone.
@@ -49,14 +47,13 @@ impl Link {
 
     /// Returns what a gRPC client sends its calls through.
     pub(super) fn into_transport(self) -> Transport {
-        let accepted = match self.compression {
-            Compression::Off => return Transport::new(self.channel),
-            Compression::Zstandard => "zstd",
-            Compression::ZstandardOrGzip => "zstd,gzip",
-        };
+        if self.compression == Compression::Off {
+            return Transport::new(self.channel);
+        }
+
         Transport::new(tower::service_fn(move |request: Request<Body>| {
             let (mut head, body) = request.into_parts();
-            head.headers.insert(ACCEPTED, HeaderValue::from_static(accepted));
+            head.headers.insert(ACCEPTED, HeaderValue::from_static("zstd"));
             let body = if self.compresses_requests { compressed(&mut head.headers, body) } else { body };
             exchange(self.channel.clone(), Request::from_parts(head, body))
         }))

@@ -148,7 +148,10 @@ impl Peers {
     fn channel(&self, address: &str, purpose: Purpose) -> Result<(Channel, Identity)> {
         let mut inner = self.inner.lock();
         inner.renew_channels_after_reload();
-        let state = inner.state.as_ref().filter(|_| purpose == Purpose::Documents).map(|state| Arc::clone(&state.borrow()));
+        let state = match &inner.state {
+            Some(state) if purpose == Purpose::Documents => Some(Arc::clone(&state.borrow())),
+            _ => None,
+        };
         let members = state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.transport_address == address);
         let sessions: Vec<SessionId> = members.map(|node| node.session).collect();
         let (key, identity) = ((address.to_owned(), purpose), inner.identity.clone());

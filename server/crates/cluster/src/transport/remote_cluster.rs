@@ -169,7 +169,8 @@ impl RemoteClusters {
         let mut changed = self.named_by(proposed);
         changed.retain(|alias, new| present.get(alias).is_none_or(|old| old.addresses != new.addresses));
         let tests = changed.into_iter().map(|(alias, settings)| RemoteCluster::new(state, alias, settings, self.tls.as_ref()).test());
-        futures::future::try_join_all(tests).await.map(drop)
+        futures::future::try_join_all(tests).await?;
+        Ok(())
     }
 
     /// Connects to `alias` as it would be with the cluster settings `proposed`, and returns how that cluster describes itself.
@@ -222,7 +223,8 @@ impl OpenFailure {
 
 impl RemoteCluster {
     fn new(state: &ClusterState, alias: String, settings: RemoteSettings, tls: Option<&Arc<Tls>>) -> Self {
-        let dialer = tls.filter(|_| !settings.is_plain).map_or(Dialer::Plain, |tls| {
+        let tls = if settings.is_plain { None } else { tls };
+        let dialer = tls.map_or(Dialer::Plain, |tls| {
             let trust = RemoteTrust {
                 fingerprints: settings.fingerprints.clone(),
                 trusted_cas: settings.trusted_cas.clone(),
@@ -285,7 +287,9 @@ impl RemoteCluster {
             let is_rest_port = matches!(failure, OpenFailure::WrongService(OtherService::Rest { .. }));
             let error = failure.into_error(address);
             log::warn!(alias, error = %error.cause().unwrap_or(&error), "cannot connect to a remote cluster");
-            rest_ports.extend(is_rest_port.then(|| error.to_string()));
+            if is_rest_port {
+                rest_ports.push(error.to_string());
+            }
         }
         if rest_ports.len() < addresses.len() {
             return Ok(());
@@ -326,7 +330,8 @@ impl RemoteCluster {
     pub async fn greet(&self) -> Result<()> {
         let calls = self.calls().await?;
         let greeted = self.greeted(&calls).await;
-        self.noted(&calls, greeted).await.map(drop)
+        self.noted(&calls, greeted).await?;
+        Ok(())
     }
 
     /// Returns the feature level that the cluster tells; 0 before level 11.
@@ -477,8 +482,11 @@ impl RemoteCluster {
     #[tandem_common::boxed]
     pub async fn turn_to_another_node(&self) {
         let has_others = self.settings.mode != RemoteMode::Sniff || self.nodes.lock().after(&self.settings.addresses).len() > 1;
+        if !has_others {
+            return;
+        }
         let calls = self.connection.lock().await.calls.clone();
-        let Some(calls) = calls.filter(|_| has_others) else { return };
+        let Some(calls) = calls else { return };
         self.forget(&calls, &Error::unreachable(format!("[{}] has no cluster manager", calls.address()))).await;
 
         let mut left = self.left.lock();

@@ -101,8 +101,7 @@ impl RemoteSettings {
             connections_max: connections.explicit_for(alias, settings).unwrap_or(default),
             ping_schedule: REMOTE_PING_SCHEDULE.explicit_for(alias, settings).flatten().filter(|time| !time.is_zero()),
             compression: match REMOTE_COMPRESS.explicit_for(alias, settings) {
-                None => Compression::Zstandard,
-                Some(true) => Compression::ZstandardOrGzip,
+                None | Some(true) => Compression::Zstandard,
                 Some(false) => Compression::Off,
             },
             skip_unavailable: REMOTE_SKIP_UNAVAILABLE.explicit_for(alias, settings).unwrap_or_default(),
@@ -192,9 +191,9 @@ pub fn check_rest_remotes(settings: &Settings, node: &Settings) -> Result<()> {
             "url" if has(&REST_USERNAME) != has(&REST_PASSWORD_FILE) => {
                 format!("[{PREFIX}{alias}] needs both [username] and [password_file]")
             }
-            "url" => match urls.iter().try_for_each(|url| http::server_url(url).map(drop)) {
-                Ok(()) => continue,
-                Err(error) => format!("[{key}]: {error}"),
+            "url" => match urls.iter().find_map(|url| http::server_url(url).err()) {
+                None => continue,
+                Some(error) => format!("[{key}]: {error}"),
             },
             _ if is_of_rest => continue,
             _ => format!("[{key}] cannot be used with [{url_key}], which puts the connection in rest mode"),

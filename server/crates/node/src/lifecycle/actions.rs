@@ -149,7 +149,8 @@ impl Attempt<'_> {
         flush::before_close(self.services, &mut context, &self.present()).await;
         // The name may have passed to another index during that wait.
         self.permitted(CLOSE)?;
-        open_close::close(&self.services.cluster, &context, self.names()).await.map(drop)
+        open_close::close(&self.services.cluster, &context, self.names()).await?;
+        Ok(())
     }
 
     async fn delete(&self) -> Result<()> {
@@ -173,7 +174,8 @@ impl Attempt<'_> {
     pub(super) async fn update_settings(&self, changes: &Settings) -> Result<()> {
         let context = self.permitted(UPDATE_SETTINGS)?;
         let Some(entry) = self.leader() else {
-            return put_settings::execute(self.services, &context, self.names(), changes.to_flat_json(), false).await.map(drop);
+            put_settings::execute(self.services, &context, self.names(), changes.to_flat_json(), false).await?;
+            return Ok(());
         };
         let mut overrides = entry.overrides.clone();
         overrides.apply(changes);
@@ -208,7 +210,8 @@ impl Attempt<'_> {
             let (AliasAction::Add { indices, .. } | AliasAction::Remove { indices, .. } | AliasAction::RemoveIndex { indices }) = action;
             indices.push(self.index.name.clone());
         }
-        aliases::update(self.services, &context, &actions).await.map(drop)
+        aliases::update(self.services, &context, &actions).await?;
+        Ok(())
     }
 
     /// The one action that is not idempotent: a new cluster manager may send the message again.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::requests::copy_stats;
+use tandem_action::monitor::copy_stats::copy_stats;
 use tandem_action::snapshots::policies::Schedule;
 use tandem_common::{Context, units};
 use tandem_state::IndexMetadata;

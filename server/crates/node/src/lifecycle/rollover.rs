@@ -22,7 +22,8 @@ pub(super) fn configured_alias(index: &IndexMetadata) -> Option<&str> {
 pub(super) fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'a str> {
     let mut write_aliases =
         index.aliases.iter().filter(|(name, alias)| alias.is_write_index == Some(true) || index.rollover_info.contains_key(*name));
-    let only = write_aliases.next().filter(|_| write_aliases.next().is_none()).map(|(name, _)| name.as_str());
+    let first = write_aliases.next().map(|(name, _)| name.as_str());
+    let only = if write_aliases.next().is_none() { first } else { None };
     state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured_alias(index)).or(only)
 }
 

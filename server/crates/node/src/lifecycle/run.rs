@@ -135,7 +135,7 @@ impl Turn<'_> {
             self.tell_of_failure(&progress);
         }
         // The state may already include a later change, which must not be mistaken for this run's update.
-        let change = self.managed.change.as_ref().filter(|_| !changes_policy);
+        let change = if changes_policy { None } else { self.managed.change.as_ref() };
         let entry =
             after.lifecycle.managed.get(&self.index.uuid).filter(|entry| entry.progress == progress && entry.change.as_ref() == change);
         self.rest.revision = entry.ok_or_else(|| Error::internal("the managed index has changed"))?.revision;

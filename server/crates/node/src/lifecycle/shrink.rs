@@ -44,7 +44,8 @@ impl Attempt<'_> {
         if let Some(obstacle) = obstacle(&state, index, shrink, &target)? {
             return Ok(Readiness::Impossible(obstacle));
         }
-        let Some(node) = self.progress.info["node"].as_str().filter(|_| self.progress.info[ORIGINAL].is_object()) else {
+        let pinned_to = if self.progress.info[ORIGINAL].is_object() { self.progress.info["node"].as_str() } else { None };
+        let Some(node) = pinned_to else {
             self.permitted(RESIZE)?;
             access::require_index(&self.services.access, &self.context, &[RESIZE], &target)?;
             let Some(node) = best_node(&state, index) else { return Ok(self.waiting("Waiting for the shards to start")) };
@@ -123,12 +124,16 @@ impl Attempt<'_> {
 pub(super) async fn release(services: &Services, context: &Context, index: &IndexMetadata, next: &Value) -> Result<()> {
     let state = services.cluster.state();
     let Some((index, managed)) = state.index_by_uuid(&index.uuid).zip(state.lifecycle.managed.get(&index.uuid)) else { return Ok(()) };
-    let Some(original) = managed.progress.info[ORIGINAL].as_object().filter(|_| next[ORIGINAL].is_null()) else { return Ok(()) };
+    if !next[ORIGINAL].is_null() {
+        return Ok(());
+    }
+    let Some(original) = managed.progress.info[ORIGINAL].as_object() else { return Ok(()) };
     if original.iter().all(|(key, value)| index.settings.text(key) == value.as_str()) {
         return Ok(());
     }
     let names = IndexNames { names: vec![index.name.clone()], ..IndexNames::default() };
-    put_settings::execute(services, context, names, original.clone().into(), false).await.map(drop)
+    put_settings::execute(services, context, names, original.clone().into(), false).await?;
+    Ok(())
 }
 
 fn target_name(shrink: &Shrink, index: &IndexMetadata) -> Result<String> {
@@ -177,7 +182,10 @@ fn shards_on(state: &ClusterState, index: &IndexMetadata, node: &NodeId) -> usiz
 fn best_node<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Option<&'a NodeId> {
     let holders = state.nodes.keys().map(|node| (node, shards_on(state, index, node))).filter(|(_, held)| *held > 0);
     let best = holders.min_by_key(|(node, held)| (*held < index.shards.len() && state.disks.contains_key(*node), Reverse(*held)));
-    best.map(|(node, _)| node).filter(|_| index.all_shards_have_started())
+    if !index.all_shards_have_started() {
+        return None;
+    }
+    best.map(|(node, _)| node)
 }
 
 /// Returns the greatest factor of `shards` that is at most `most`, or 1.
@@ -187,7 +195,8 @@ fn greatest_factor(shards: u32, most: f64) -> u32 {
 
 /// Returns the actions that give the target its aliases, in one step. They come last, so that no alias has an index without documents.
 fn alias_actions(shrink: &Shrink, source: &IndexMetadata, target: &IndexMetadata) -> Vec<AliasAction> {
-    let moved = || source.aliases.iter().filter(|_| shrink.switch_aliases);
+    let switched = if shrink.switch_aliases { Some(&source.aliases) } else { None };
+    let moved = || switched.into_iter().flat_map(|aliases| aliases.iter());
     let mut added: Map<String, Value> = moved().map(|(name, alias)| (name.clone(), alias.to_json())).collect();
     added.extend(shrink.aliases.clone());
     let remove =

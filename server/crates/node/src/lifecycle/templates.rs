@@ -32,7 +32,7 @@ impl Templates {
             Some((stream, _)) => Some(stream),
             None => Some(&index.name).filter(|name| !name.starts_with('.') && !index.is_hidden()),
         };
-        let name = name.filter(|_| AUTO_MANAGE.get(&index.settings) && OLD_AUTO_MANAGE.get(&index.settings));
+        let name = if AUTO_MANAGE.get(&index.settings) && OLD_AUTO_MANAGE.get(&index.settings) { name } else { None };
         let matching = self.0.iter().filter(move |(template, _)| name.is_some_and(|name| template.matches(name)));
         matching.map(|(template, policy)| (&**policy, template.since.is_some_and(|since| since <= index.creation_date)))
     }

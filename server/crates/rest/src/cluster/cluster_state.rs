@@ -283,7 +283,7 @@ pub(crate) fn copy_json(copy: &ShardRouting, copies: &[ShardRouting], index: &st
         let kind = if copy.relocates.is_some() || !copy.primary { "PEER" } else { "EXISTING_STORE" };
         body["recovery_source"] = json!({"type": kind});
     }
-    if let Some(id) = copy.allocation_id.as_ref().filter(|_| copy.node.is_some()) {
+    if copy.node.is_some() && let Some(id) = &copy.allocation_id {
         body["allocation_id"] = json!({"id": id});
         if let Some(relocation) = target.map_or(copy.relocates.as_ref(), |target| target.allocation_id.as_ref()) {
             body["allocation_id"]["relocation_id"] = json!(relocation);

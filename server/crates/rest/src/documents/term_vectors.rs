@@ -45,7 +45,9 @@ async fn multiple(app: App, call: Call) -> Result<Response> {
     for (at, lacks) in requests.iter().map(missing).enumerate().filter(|(_, lacks)| !lacks.is_empty()) {
         reasons.extend(lacks.into_iter().chain([format!("at multi term vectors for doc {at}")]));
     }
-    reasons.extend(requests.is_empty().then(|| "multi term vectors: no documents requested".to_owned()));
+    if requests.is_empty() {
+        reasons.push("multi term vectors: no documents requested".to_owned());
+    }
     check(reasons)?;
     let asked: Vec<(String, String)> = requests.iter().map(|request| (request.get.index.clone(), request.get.id.clone())).collect();
     let results = term_vectors::execute_many(&app.services, &call.context, requests).await;

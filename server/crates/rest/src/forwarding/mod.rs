@@ -92,7 +92,7 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
         }
         _ => local.await?,
     };
-    if let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response))).filter(|_| response.status() < 300) {
+    if response.status() < 300 && let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response))) {
         forwarding::show_on_standby(&app.services, &context, &purpose).await;
     }
     Ok(response)

@@ -75,7 +75,7 @@ const ON_INDICES: [(&str, Kind); 25] = [
     ("indices:data/read/point_in_time/create", Kind::Read),
 ];
 
-/// The reads that are forwarded only under `refuse_stale_reads`. A cluster of 0.11 does not run them for its peer.
+/// The reads that are forwarded only under `refuse_stale_reads`.
 const FURTHER_READS: [&str; 5] = [
     "indices:data/read/explain",
     "indices:data/read/field_caps",

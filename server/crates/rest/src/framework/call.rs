@@ -105,9 +105,9 @@ impl Call {
         let text = |name: &str| head.headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
         let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
-        let subject = match requested_tenant(&head.headers).filter(|_| tenants::applies_to(at.action)) {
-            Some(tenant) => tenants::with_tenant(subject, &tenant),
-            None => subject,
+        let subject = match requested_tenant(&head.headers) {
+            Some(tenant) if tenants::applies_to(at.action) => tenants::with_tenant(subject, &tenant),
+            _ => subject,
         };
         let mut context = Context { opaque_id: text("x-opaque-id"), ..Context::with_timeout(subject, at.action, timeout) };
         context.followers = follower_waits(at, &params)?;

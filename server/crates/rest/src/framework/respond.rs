@@ -322,7 +322,7 @@ async fn written(outcome: Result<Response>, view: &View) -> Result<http::Respons
 
 /// Applies `human`, `filter_path`, `pretty` and `format` to a JSON body; `None` if none applies. As in OpenSearch, errors are not filtered.
 fn reshaped(bytes: &[u8], view: &View, failed: bool, pretty: bool) -> Result<Option<Vec<u8>>> {
-    let filter = view.filter_path.as_ref().filter(|_| !failed);
+    let filter = if failed { None } else { view.filter_path.as_ref() };
     if filter.is_none() && !pretty && view.format == Format::Json && !view.human {
         return Ok(None);
     }

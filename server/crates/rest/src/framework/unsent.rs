@@ -24,7 +24,10 @@ impl AsRef<[u8]> for Unsent {
 
 /// Returns the limit for a response that may be refused: half of the heap's. One response alone always has room.
 pub(crate) fn limit() -> u64 {
-    budget::limits().filter(|_| UNSENT.used() > 0).map_or(u64::MAX, |limits| limits.total / 2)
+    if UNSENT.used() == 0 {
+        return u64::MAX;
+    }
+    budget::limits().map_or(u64::MAX, |limits| limits.total / 2)
 }
 
 /// Returns a body that counts until the connection has dropped it.

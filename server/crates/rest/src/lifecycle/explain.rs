@@ -42,7 +42,7 @@ async fn explain(app: App, call: Call) -> Result<Response> {
     let mut body = Map::new();
     for entry in &found {
         let mut rendered = render(entry);
-        if let Some(managed) = entry.managed.as_ref().filter(|_| shows_policy) {
+        if shows_policy && let Some(managed) = &entry.managed {
             rendered["policy"] = managed.policy.definition.clone();
         }
         body.insert(entry.index.name.clone(), rendered);

@@ -18,7 +18,7 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
     write_series(&mut text, "tandem_archive_problem", "gauge", "1 for each problem that the archive has.", problems);
     let started = status.config.iter().filter(|config| config.is_on).map(|config| (labels(&[("repository", &config.repository)]), 1));
     write_series(&mut text, "tandem_archive_repository", "gauge", "1 for the repository of an archive that is started.", started);
-    let config = status.config.filter(|_| !matches!(status.phase, Phase::Stopped | Phase::Standby));
+    let config = if matches!(status.phase, Phase::Stopped | Phase::Standby) { None } else { status.config };
     let (progress, check) = (status.progress, status.last_check);
     let (age, seconds) = (|millis: i64| clock::wall_since(millis).as_secs_f64(), |time: Duration| time.as_secs_f64());
     let unchecked_since = check.as_ref().map(|check| check.at_millis).or(progress.began_millis);
@@ -41,7 +41,7 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
         ("check_interval_seconds", "The time between two checks.", config.as_ref().and_then(|config| config.check_every).map(seconds)),
         ("check_failed", "Whether the last check has failed.", check.as_ref().map(|check| f64::from(u8::from(check.problem.is_some())))),
     ] {
-        let sample = value.filter(|_| config.is_some()).map(|value| (String::new(), value));
+        let sample = if config.is_some() { value.map(|value| (String::new(), value)) } else { None };
         write_series(&mut text, &format!("tandem_archive_{name}"), "gauge", help, sample);
     }
     text

@@ -111,12 +111,12 @@ impl IndexTotalsJson {
         Self {
             count: held.len(),
             shards: has("shards").then(|| ShardTotalsJson::of(held)),
-            docs: sums.docs.filter(|_| has("docs")),
-            store: sums.store.filter(|_| has("store")),
-            fielddata: sums.fielddata.filter(|_| has("fielddata")),
-            query_cache: sums.query_cache.filter(|_| has("query_cache")),
-            completion: sums.completion.filter(|_| has("completion")),
-            segments: sums.segments.filter(|_| has("segments")),
+            docs: if has("docs") { sums.docs } else { None },
+            store: if has("store") { sums.store } else { None },
+            fielddata: if has("fielddata") { sums.fielddata } else { None },
+            query_cache: if has("query_cache") { sums.query_cache } else { None },
+            completion: if has("completion") { sums.completion } else { None },
+            segments: if has("segments") { sums.segments } else { None },
             mappings: has("mappings").then(|| index_features::mappings_json(state)),
             analysis: has("analysis").then(|| index_features::analysis_json(state)),
         }

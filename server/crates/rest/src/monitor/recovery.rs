@@ -162,7 +162,7 @@ impl RecoveryJson {
             primary: recovery.primary,
             start_time: human.then(|| iso_time(numbers.start_time)),
             start_time_in_millis: numbers.start_time,
-            stop_time: stop_millis.filter(|_| human).map(iso_time),
+            stop_time: if human { stop_millis.map(iso_time) } else { None },
             stop_time_in_millis: stop_millis,
             total_time_in_millis: took(recovery),
             source: RecoverySourceJson::of(recovery),

@@ -108,7 +108,7 @@ impl Builder {
     fn parameter(&mut self, line: &str, location: &str, name: &str) -> Value {
         let described = |schema: Value| json!({"name": name, "in": location, "required": location == "path", "schema": schema});
         let exception =
-            entries(&self.facts["exceptions"]).find_map(|(lines, types)| types.get(name).filter(|_| pattern::matches(lines, line)));
+            entries(&self.facts["exceptions"]).find_map(|(lines, types)| if pattern::matches(lines, line) { types.get(name) } else { None });
         if let Some(shorthand) = exception {
             return described(schema::expand(shorthand));
         }
@@ -139,12 +139,17 @@ impl Builder {
         };
         let mut statuses: Vec<&str> =
             entries(&self.facts["statuses"]).filter(|(_, patterns)| applies(patterns)).map(|(status, _)| status.as_str()).collect();
-        statuses.extend((self.mode == Security::On).then_some("401"));
-        statuses.extend(route.params.concat().contains(&"allow_no_indices").then_some("404"));
+        if self.mode == Security::On {
+            statuses.push("401");
+        }
+        if route.params.concat().contains(&"allow_no_indices") {
+            statuses.push("404");
+        }
         statuses.sort_unstable();
         let mut responses = Map::new();
         for status in statuses {
-            let described = match route.schema.filter(|_| status == "200") {
+            let schema = if status == "200" { route.schema } else { None };
+            let described = match schema {
                 Some(derive) => json!({"description": "OK", "content": {"application/json": {"schema": derive(&mut self.derived)}}}),
                 None => {
                     self.responses.entry(status).or_insert_with(|| response(status));

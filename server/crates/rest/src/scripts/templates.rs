@@ -85,7 +85,9 @@ impl TemplateRequest {
         let given = self.script.id.as_deref().or(self.script.source.as_deref());
         if given.is_none_or(str::is_empty) {
             let mut reasons = vec!["template is missing".to_owned()];
-            reasons.extend(given.is_none().then(|| "template's script type is missing".to_owned()));
+            if given.is_none() {
+                reasons.push("template's script type is missing".to_owned());
+            }
             return Err(Error::ActionRequestValidation { reasons });
         }
         let template = Template::of_script(&self.script, &app.services.cluster.state().scripts)?;

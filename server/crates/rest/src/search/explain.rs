@@ -119,7 +119,7 @@ async fn validate(app: App, call: Call) -> Result<Response> {
             budget::tick();
             let fields = [
                 ("index", shard.as_ref().map(|(index, _)| json!(index))),
-                ("shard", shard.as_ref().filter(|_| all_shards).map(|(_, number)| json!(number))),
+                ("shard", if all_shards { shard.as_ref().map(|(_, number)| json!(number)) } else { None }),
                 ("valid", Some(outcome.is_ok().into())),
                 ("error", outcome.as_ref().err().map(|error| detailed(error).into())),
                 ("explanation", outcome.as_ref().ok().map(|description| json!(description))),

@@ -38,7 +38,9 @@ fn details_json(rated: &RatedHits) -> Value {
     for (index, hit, rating) in &rated.hits {
         budget::tick();
         let mut shown = json!({"_index": index, "_id": hit.id});
-        unrated.extend(rating.is_none().then(|| shown.clone()));
+        if rating.is_none() {
+            unrated.push(shown.clone());
+        }
         // Widening through the decimal text keeps the digits that a search shows.
         shown["_score"] = hit.score.and_then(|score| score.to_string().parse::<f64>().ok()).into();
         if let Some(source) = hit.source.as_ref().and_then(|source| tandem_common::json::parse(source.get().as_bytes()).ok()) {

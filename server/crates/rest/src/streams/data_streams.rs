@@ -65,7 +65,9 @@ async fn statistics(app: App, call: Call) -> Result<Response> {
     let human = call.params.bool("human", false)?;
     // These keys do not end in `_in_bytes`, so `human` does not add their readable form automatically.
     let add_size = |body: &mut Map<String, Value>, key: &str, bytes: u64| {
-        body.extend(human.then(|| (key.to_owned(), Value::from(units::format_bytes(bytes)))));
+        if human {
+            body.insert(key.to_owned(), Value::from(units::format_bytes(bytes)));
+        }
         body.insert(format!("{key}_bytes"), bytes.into());
     };
     let mut shown = Vec::new();

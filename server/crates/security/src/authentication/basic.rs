@@ -236,7 +236,10 @@ impl Authenticator {
         let (password, decoys) = (basic.password.clone(), compiled.decoys.clone());
         let work = move || {
             let is_right = passwords::verify_at_constant_cost(&password, hash.as_deref(), &decoys);
-            let Some(hash) = hash.filter(|_| is_right) else { return Vec::new() };
+            if !is_right {
+                return Vec::new();
+            }
+            let Some(hash) = hash else { return Vec::new() };
             let new = if passwords::needs_rehash(&password, &hash) { passwords::rehash(&password, &hash).ok() } else { None };
             std::iter::once(hash).chain(new).collect::<Vec<String>>()
         };

@@ -187,7 +187,7 @@ impl Authenticator {
                 }
             }
             // As in OpenSearch, a domain that challenges ends the search if the request has no credentials of its kind.
-            if let Some(rejection) = domain.challenge().filter(|_| !may_be_anonymous) {
+            if !may_be_anonymous && let Some(rejection) = domain.challenge() {
                 return Err(Failure { rejection, ..failure });
             }
         }
@@ -239,7 +239,7 @@ impl Failure {
 async fn started(cluster: &ClusterService) -> Arc<ClusterState> {
     let context = Context::with_timeout(Subject::Node, Action("internal:security/sign_in"), START_WAIT);
     if cluster.has_joined() || cluster.joined_unless_isolated(&context).await.is_ok() {
-        cluster.wait_for(&context, |state| state.security.is_some().then_some(())).await;
+        cluster.wait_until(&context, |state| state.security.is_some()).await;
     }
     cluster.state()
 }

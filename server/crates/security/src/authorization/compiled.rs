@@ -79,7 +79,8 @@ impl Compiled {
         let empty = SecurityDocument::default();
         let stored = document.map_or(&empty, |document| &**document);
         let resolution = ROLES_MAPPING_RESOLUTION.get(settings).to_uppercase();
-        let mappings = stored.role_mappings.iter().filter(|_| resolution != "BACKENDROLES_ONLY");
+        let applied = if resolution == "BACKENDROLES_ONLY" { None } else { Some(&stored.role_mappings) };
+        let mappings = applied.into_iter().flatten();
         let system_indices = if SYSTEM_INDICES_ENABLED.get(settings) { SYSTEM_INDICES.get(settings) } else { Vec::new() };
         Self {
             document: document.cloned(),
@@ -116,8 +117,8 @@ impl Compiled {
             UserKind::Mapped | UserKind::Admin => {
                 let address = user.address.map(|address| address.to_canonical().to_string());
                 let mapped = self.mappings.iter().filter(|mapping| mapping.fits(user, address.as_deref())).map(|mapping| &mapping.role);
-                let named = user.backend_roles.iter().filter(|_| self.takes_backend_roles);
-                user.roles.iter().chain(mapped).chain(named).cloned().collect()
+                let named = if self.takes_backend_roles { Some(&user.backend_roles) } else { None };
+                user.roles.iter().chain(mapped).chain(named.into_iter().flatten()).cloned().collect()
             }
         }
     }

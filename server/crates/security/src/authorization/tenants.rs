@@ -87,7 +87,8 @@ impl Tenants {
         let named = |name: &str| by_name.contains_key(name).then(|| alias_of(index, name));
         let selected = match user.requested_tenant.as_deref().unwrap_or_default() {
             "" => by_name.contains_key(GLOBAL_TENANT).then(|| index.to_owned()),
-            PRIVATE => named(&user.name).filter(|_| tenancy.has_private_tenants()),
+            PRIVATE if tenancy.has_private_tenants() => named(&user.name),
+            PRIVATE => None,
             name => named(name),
         };
         Some(Self { index: index.to_owned(), by_name, by_alias, selected, is_cluster: user.kind == UserKind::Injected })

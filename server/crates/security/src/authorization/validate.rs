@@ -51,7 +51,10 @@ pub fn validate_role_mapping(mapping: &RoleMapping) -> Result<()> {
 }
 
 fn parse_all(texts: &[String]) -> Result<()> {
-    texts.iter().try_for_each(|text| Pattern::parse(text).map(drop))
+    for text in texts {
+        Pattern::parse(text)?;
+    }
+    Ok(())
 }
 
 /// Whether a `range` query has a bound that is relative to the present.

@@ -103,7 +103,6 @@ pub async fn execute(services: &CcrServices, context: &Context, request: &Docume
     access::require_restorer(&services.access, context)?;
     let selection = &request.selection;
     let state = services.cluster.read_index(context).await?;
-    state.require_feature_level(feature_level::RESTORED_DOCUMENTS, "restoring deleted documents")?;
     resolve::refuse_read_only(&state)?;
 
     let mut warnings = selection.warnings.clone();

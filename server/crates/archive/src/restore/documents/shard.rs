@@ -73,7 +73,7 @@ struct Turn(Arc<Mutex<()>>);
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// Restores or counts the deleted documents of a primary on this node. Nodes of 0.12 do not know it.
+    /// Restores or counts the deleted documents of a primary on this node.
     RestoreDocuments(order: ShardOrder) -> DocumentCounts, "Archive/RestoreDocuments" => "Archive/RestoredDocuments" {
         if order.is_dry_run {
             return execute(services.clone(), order).await;

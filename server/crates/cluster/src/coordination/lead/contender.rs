@@ -199,8 +199,9 @@ impl Contender {
         let record = candidacy.record();
         let is_in_sync = candidacy.is_settled() && record.in_sync.contains(candidacy.other()) && situation.is_complete;
         let is_allowed = is_in_sync && record.is_automatic() && !situation.is_in_maintenance;
-        let fault = situation.fault.filter(|_| candidacy.open_epoch().is_ok());
-        self.handover.update(fault, situation.standby_fitness.filter(|_| is_allowed), record.terms.lease, now);
+        let fault = if candidacy.open_epoch().is_ok() { situation.fault } else { None };
+        let standby_fitness = if is_allowed { situation.standby_fitness } else { None };
+        self.handover.update(fault, standby_fitness, record.terms.lease, now);
     }
 
     fn own_and_named(&self, candidacy: Candidacy<'_>) -> Option<(&Presence, Named)> {
@@ -232,7 +233,7 @@ impl Contender {
     fn with_follower(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Record> {
         let (record, other) = (candidacy.record(), candidacy.other());
         let before = record.incarnations.get(other).copied();
-        let known = candidacy.vote.acquaintance.contenders.get(other).filter(|_| situation.hears_other);
+        let known = if situation.hears_other { candidacy.vote.acquaintance.contenders.get(other) } else { None };
         let mut named = match known.filter(|known| before.is_none_or(|before| before.mark.id != known.id())) {
             Some(known) => {
                 let is_unproven =
@@ -321,7 +322,7 @@ impl Contender {
             Some(propose(record, Record { old_witness: None, ..record.revised() }))
         } else if let Some(terms) = wanted {
             let is_armed_now = terms.mode == Mode::Automatic && !record.is_automatic();
-            fence.filter(|_| is_armed_now).or_else(|| Some(propose(record, with_terms(record, terms))))
+            if is_armed_now && fence.is_some() { fence } else { Some(propose(record, with_terms(record, terms))) }
         } else if !is_in_sync && situation.is_complete {
             self.make_in_sync(candidacy, situation)
         } else {

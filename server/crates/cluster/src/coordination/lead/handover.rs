@@ -47,7 +47,7 @@ impl Fault {
 pub enum StandbyFitness {
     /// It could take every write.
     Fit,
-    /// It could, but a disk is above the high watermark. This is assumed of an earlier release, which does not tell.
+    /// It could, but a disk is above the high watermark.
     #[default]
     LowOnDisk,
     /// It could, but has just handed over for a fault of its own.

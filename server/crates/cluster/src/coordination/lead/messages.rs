@@ -3,6 +3,7 @@
 use super::StandbyFitness;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::wording::named_group_as;
 use tandem_common::{Error, Result};
 use tandem_state::incarnation::{Mark, Presence};
 use tandem_state::lead::{COUNT_MAX, Record, Vote};
@@ -131,6 +132,6 @@ impl Reply {
         if self.epoch <= COUNT_MAX && self.newer.as_ref().is_none_or(|newer| newer.continues(&request.record)) {
             return Ok(());
         }
-        Err(Error::illegal_argument(format!("the reply of a voter of group [{}] is invalid", request.record.group)))
+        Err(Error::illegal_argument(format!("the reply of a voter of {} is invalid", named_group_as("group", &request.record.group))))
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
+use tandem_common::wording::named_group_as;
 use tandem_common::{Error, Result, planted};
 use tandem_state::incarnation::Presence;
 use tandem_state::lead::{COUNT_MAX, Change, Phase, Record, Vote};
@@ -78,7 +79,7 @@ impl Voter {
         let learn = || Decision::Store(Change::Learn(Arc::clone(&request.record)));
         let Some(vote) = vote else { return learn() };
         // This cluster's own candidate is no copy of it.
-        let screening = own.filter(|_| caller != request.to);
+        let screening = if caller == request.to { None } else { own };
         let may_amend = own.is_some() && (vote.record.incarnations.is_empty() || caller == vote.record.holder);
         let mut decision = match screening.map_or(Verdict::Listen, |own| self.identify(vote, own, caller, request, now)) {
             Verdict::Store(change) => Decision::Store(change),
@@ -180,7 +181,7 @@ impl Voter {
         let record = &request.record;
         record.check()?;
         if request.to != me || !record.voters().any(|voter| voter.uuid == me) {
-            return Err(Error::illegal_argument(format!("cluster [{me}] is not the voter [{}] of group [{}]", request.to, record.group)));
+            return Err(Error::illegal_argument(format!("cluster [{me}] is not the voter [{}] of {}", request.to, named_group_as("group", &record.group))));
         }
         if matches!(request.ask, Ask::Vote(epoch) if epoch > COUNT_MAX) {
             return Err(Error::illegal_argument("the epoch of the election is out of range"));
@@ -190,7 +191,7 @@ impl Voter {
         }
         let is_same = vote.is_none_or(|vote| record.continues(&vote.record));
         if !is_same || !record.is_contender(caller) {
-            let reason = format!("cluster [{caller}] has no part in the failover of group [{}]", record.group);
+            let reason = format!("cluster [{caller}] has no part in the failover of {}", named_group_as("group", &record.group));
             return Err(Error::named("security_exception", 403, reason));
         }
         Ok(())

@@ -125,7 +125,7 @@ fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
         scheduled: one.is_scheduled,
         started_at: iso_time(one.started_millis),
         opened_in_millis: one.opened_millis.map(|opened| (opened - one.started_millis).max(0)),
-        expires_at: one.expires_millis().filter(|_| one.is_running()).map(iso_time),
+        expires_at: if one.is_running() { one.expires_millis().map(iso_time) } else { None },
         ended_at: one.ended_millis.map(iso_time),
         open_for_millis: one.opened_millis.zip(one.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
         branch: one.contents.as_ref().map(branch_json),

@@ -40,7 +40,7 @@ pub(super) fn group_json(group: &Group, members: Vec<String>) -> GroupJson {
         refuse_stale_reads: options.refuse_stale_reads.then_some(true),
         refuse_writes_if_replaced: options.refuse_writes_if_replaced.then_some(true),
         forward_requests: options.forward_requests.then_some(true),
-        alone_after: options.alone_after.limit.filter(|_| options.synchronous).map(exact_time),
+        alone_after: if options.synchronous { options.alone_after.limit.map(exact_time) } else { None },
         standby: options.standby.then_some(true),
         failover: options.failover.as_ref().map(failover_json),
     };

@@ -92,7 +92,7 @@ fn follower_state(state: FollowerState) -> ReplicationState {
 
 fn own_status_json(state: FollowerState, details: &StatusDetails) -> OwnStatusJson {
     let mut contact = details.lag.map(|lag| contact_json(lag, &leaders_of(details)));
-    let mut last_failure = failure_of(details).filter(|_| !details.deltas.is_empty());
+    let mut last_failure = if details.deltas.is_empty() { None } else { failure_of(details) };
     // The failure of a delta resync takes the place of that of a syncing shard, which has the same key.
     if let Some(of_syncing) = contact.as_mut().and_then(|contact| contact.last_failure.as_mut())
         && let Some(of_resync) = last_failure.take()
@@ -102,7 +102,7 @@ fn own_status_json(state: FollowerState, details: &StatusDetails) -> OwnStatusJs
     let unplaced = |copy: &Unplaced| UnplacedJson { shard: copy.shard, primary: copy.primary, reason: copy.reason.clone() };
     OwnStatusJson {
         contact,
-        bootstrap: details.bootstrap.filter(|_| state == FollowerState::Bootstrapping).map(rate_json),
+        bootstrap: if state == FollowerState::Bootstrapping { details.bootstrap.map(rate_json) } else { None },
         delta: delta_json(&details.deltas),
         last_failure,
         unplaced: non_empty(details.unplaced.iter().map(unplaced)),

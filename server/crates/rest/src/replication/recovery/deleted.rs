@@ -43,7 +43,7 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
         ..head(id.as_str(), "index", &retired.index, retired.at_millis)
     };
     let definition = |one: &Arc<DeletedDefinition>| DeletedJson {
-        expires_at: state.expiry_of(one.at_millis).filter(|_| !one.is_lost).map(iso_time),
+        expires_at: if one.is_lost { None } else { state.expiry_of(one.at_millis).map(iso_time) },
         replaced: Some(one.is_replaced),
         deletion: one.definition.text.is_none().then_some(true),
         ..head(&one.id, &one.definition.kind, &one.definition.name, one.at_millis)
