@@ -82,7 +82,7 @@ fn a_former_leader_replays_its_lost_writes_in_the_new_one() {
 
     assert_eq!(replay(&old, "o/_replay?dry_run=true", &json!({})), [3, 0, 0, 2, 0]);
     new.must(200, "GET", "/o/_doc/removed", None);
-    at(&old, "replication lost replay --yes").ends_with(3).says(&["3 written", "2 in conflict"]);
+    at(&old, "dr lost-writes replay --yes").ends_with(3).says(&["3 written", "2 in conflict"]);
     let created = new.must(200, "GET", "/o/_doc/created?routing=r", None);
     assert_eq!((&created["_routing"], &created["_source"]), (&json!("r"), &json!({"by": "old", "passes": 1})));
     new.must(404, "GET", "/o/_doc/removed", None);
@@ -97,9 +97,9 @@ fn a_former_leader_replays_its_lost_writes_in_the_new_one() {
     assert_eq!(new.must(200, "GET", "/o/_doc/changed", None)["_source"]["by"], "old");
 
     old.must(400, "DELETE", &format!("{LOST}/o"), None);
-    at(&old, "replication lost discard o --yes").ends_with(0).says(&["1 lost write discarded"]);
+    at(&old, "dr lost-writes discard o --yes").ends_with(0).says(&["1 lost write discarded"]);
     assert!(findings(&old, "lost_writes").is_empty());
-    at(&old, "replication lost purge o --yes").ends_with(0);
+    at(&old, "dr lost-writes purge o --yes").ends_with(0);
     assert_eq!(list(&old)["indices"], json!([]));
 }
 
@@ -226,7 +226,7 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     east.must(409, "POST", &restore(&seen["id"]), Some(&json!({"overwrite": true, "if_digest": seen["current_digest"]})));
     let current = || list(&east)["definitions"].as_array().unwrap().iter().find(|one| one["name"] == "p").unwrap().clone();
     eventually(LIMIT, "east has the newer version", || current()["current"]["description"] == "newer");
-    let command = format!("replication deleted restore p --overwrite --if-digest {}", current()["current_digest"].as_str().unwrap());
+    let command = format!("dr undelete restore p --overwrite --if-digest {}", current()["current_digest"].as_str().unwrap());
     at(&east, &command).ends_with(0);
     assert_eq!(west.must(200, "GET", "/_ingest/pipeline/p", None)["p"]["description"], "of east");
 

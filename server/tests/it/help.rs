@@ -47,12 +47,8 @@ fn the_help_lists_every_command_under_a_task() {
 }
 
 #[test]
-fn the_settings_of_a_node_show_only_where_they_are_read_and_are_accepted_everywhere() {
+fn the_settings_of_a_node_show_only_where_they_are_read() {
     for (line, is_shown) in [("tandem --help", true), ("tandem witness --help", true), ("tandem dr failover --help", false)] {
         assert_eq!(help_of(line).contains("--new-identity"), is_shown, "{line}");
-    }
-    for line in ["tandem -E a=b dr status", "tandem dr status -E a=b --insecure"] {
-        let matches = tandem_cli::command().try_get_matches_from(words(line)).unwrap();
-        <tandem_cli::Arguments as clap::FromArgMatches>::from_arg_matches(&matches).unwrap();
     }
 }

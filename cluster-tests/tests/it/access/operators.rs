@@ -17,16 +17,16 @@ pub(crate) fn check_roles_on_pair(east: &TestNode, west: &TestNode) {
     user(east, "mona", &["tandem_monitor"]);
     user(east, "dirk", &["tandem_drill"]);
     for node in [east, west] {
-        for words in ["status", "dr status", "replication status", "archive status", "replication rehearse list"] {
+        for words in ["status", "dr status", "replication status", "archive status", "dr drill list"] {
             let shown = run_as(node, "mona", &format!("{words} --json")).json().to_string();
             assert!(!shown.contains("no permissions"), "{words}: {shown}");
         }
         let report = run_as(node, "mona", "doctor --json").json().to_string();
         assert!(!report.contains("no permissions for [indices:") && !report.contains("no permissions for [cluster:"), "{report}");
     }
-    let start = "replication rehearse start shop --prefix drill-";
+    let start = "dr drill start --group shop --prefix drill-";
     run_as(west, "mona", start).ends_with(1).says(&["index/rehearse"]);
-    run_as(west, "dirk", "replication rehearse start shop --prefix mine-").ends_with(1).says(&["indices:data/read/search"]);
+    run_as(west, "dirk", "dr drill start --group shop --prefix mine-").ends_with(1).says(&["indices:data/read/search"]);
     let opened = run_as(west, "dirk", &format!("{start} --json")).json();
     let forget = format!("DELETE /_plugins/_replication/_rehearsals/{}", opened["id"].as_str().unwrap());
     for name in ["mona", "dirk"] {
@@ -41,7 +41,7 @@ pub(crate) fn check_roles_on_pair(east: &TestNode, west: &TestNode) {
             refused(&west.client_as(name, PASSWORD), request, None, "no permissions");
         }
     }
-    run_as(west, "dirk", "replication rehearse end shop").says(&["a request has ended it"]);
+    run_as(west, "dirk", "dr drill end --group shop").says(&["a request has ended it"]);
 }
 
 #[test]

@@ -52,11 +52,11 @@ fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
     at(&west, "replication readiness").ends_with(3).says(&["[logs]"]);
     assert!(findings(&west, "not_ready")[0]["message"].as_str().unwrap().contains("[logs]"));
 
-    at(&west, "replication retired list").ends_with(0).says(&["shop-older"]);
-    at(&west, "replication retired restore shop-old --as kept").ends_with(0);
+    at(&west, "dr undelete list").ends_with(0).says(&["shop-older"]);
+    at(&west, "dr undelete restore shop-old --as kept").ends_with(0);
     west.must(200, "GET", "/kept/_doc/1", None);
-    at(&west, "replication retired purge shop-older --yes").ends_with(0);
-    assert_eq!(at(&west, "replication retired list --json").json(), json!({"retired": []}));
+    at(&west, "dr undelete purge shop-older --retired --yes").ends_with(0);
+    assert_eq!(at(&west, "dr undelete list --json").json()["retired"], json!([]));
 
     at(&west, "replication switchover --group shop --yes").ends_with(1).says(&["tandem remote add west"]);
     at(&east, &format!("remote add west {}", west.seed())).ends_with(0);

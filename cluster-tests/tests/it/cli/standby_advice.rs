@@ -97,7 +97,7 @@ fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, 
     assert!(!disk.to_string().contains("delete indices"), "{disk}");
     let purge = disk["commands"][0].as_str().unwrap();
     in_shell(west, purge).ends_with(4);
-    in_shell(west, "tandem replication deleted purge 'other*' --yes").ends_with(0);
+    in_shell(west, "tandem dr undelete purge 'other*' --yes").ends_with(0);
     assert!(is_kept());
     in_shell(west, &format!("{purge} --yes")).ends_with(0);
     assert!(!is_kept());

@@ -25,7 +25,7 @@ fn count_orders(node: &TestNode) -> usize {
 }
 
 fn has_retired_orders(operator: &Operator, cluster: &str) -> bool {
-    operator.shell(&format!("tandem replication retired list --context {cluster}")).printed.contains("lost or damaged")
+    operator.shell(&format!("tandem dr undelete list --context {cluster}")).printed.contains("lost or damaged")
 }
 
 /// Fills the disk, and writes until that fails. Returns how many writes were acknowledged.

@@ -173,7 +173,7 @@ fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
     operator.shell("tandem dr maintenance off --context west").ends_with(0);
     operator.wait_until_protected();
     west.must(200, "GET", "/orders/_doc/1", None);
-    for words in ["cat shards", "cat recovery", "replication readiness", "replication lost definitions"] {
+    for words in ["cat shards", "cat recovery", "replication readiness", "dr lost-writes definitions"] {
         at(west, words).ends_with(0);
     }
 }

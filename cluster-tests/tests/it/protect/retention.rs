@@ -33,12 +33,12 @@ fn the_standby_deletes_with_its_leader_and_forwards_writes_with_a_full_disk() {
     assert!(metric(west, "retired_bytes") > 0 && metric(west, "deleted_bytes") == 0);
     east.must(200, "DELETE", "/logs-3", None);
 
-    at(west, "replication retired purge logs-*").ends_with(4).says(&["Delete 2 retired indices (", "nowhere else"]);
-    at(west, "replication retired purge *,-other --yes").ends_with(1).says(&["without exclusions"]);
+    at(west, "dr undelete purge logs-* --retired").ends_with(4).says(&["Delete 2 retired indices (", "nowhere else"]);
+    at(west, "dr undelete purge *,-other --retired --yes").ends_with(1).says(&["without exclusions"]);
     let unconfirmed = west.must(200, "POST", "/_plugins/_replication/_retired/_purge", Some(&json!({"pattern": "*", "ids": []})));
     assert_eq!(unconfirmed["retired"], json!([]));
-    at(west, "replication retired purge logs-* --yes").ends_with(0).says(&["Purged 2 retired"]);
-    at(west, "replication retired purge * --yes").ends_with(0).says(&["Purged 1 retired"]);
+    at(west, "dr undelete purge logs-* --retired --yes").ends_with(0).says(&["Purged 2 retired"]);
+    at(west, "dr undelete purge * --retired --yes").ends_with(0).says(&["Purged 1 retired"]);
     assert!(metric(west, "retired_bytes") == 0 && metric(west, "deleted_bytes") > 0);
     west.must(200, "GET", "/logs-4/_doc/1", None);
 
@@ -81,11 +81,11 @@ fn clusters_in_the_wrong_order_need_their_own_confirmation_and_the_aliases_come_
     assert!(west.must(400, "POST", PROTECTION, Some(&request)).to_string().contains("accept_data_loss"));
 
     clusters.protect("--without-standby stop --yes --accept-data-loss").ends_with(0);
-    at(west, "replication retired restore carts").ends_with(0);
+    at(west, "dr undelete restore carts").ends_with(0);
     at(west, "dr remove --yes").ends_with(0);
     set(west, &json!({"cluster.blocks.read_only": null}));
     west.must(200, "DELETE", "/orders", None);
-    at(west, "replication retired restore orders").ends_with(0);
+    at(west, "dr undelete restore orders").ends_with(0);
     assert_eq!(west.must(200, "GET", "/_alias/shop", None).as_object().unwrap().len(), 2);
     assert_eq!(west.must(200, "PUT", "/shop/_doc/1", Some(&json!({})))["_index"], "orders");
 }

@@ -150,9 +150,9 @@ fn the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_los
     operator.wait_until_protected();
     assert_eq!([&clusters.east, &clusters.west].map(status_at), [200, 200]);
 
-    let printed = operator.shell("tandem replication lost definitions --context east").printed;
+    let printed = operator.shell("tandem dr lost-writes definitions --context east").printed;
     let remedy = printed.lines().find_map(|line| line.trim().strip_prefix("delete:")).unwrap();
     operator.shell(remedy).ends_with(0).says(&["is deleted again"]);
     assert_eq!([&clusters.east, &clusters.west].map(status_at), [401, 401]);
-    operator.shell("tandem replication lost definitions --context east").says(&["No definition was given up"]);
+    operator.shell("tandem dr lost-writes definitions --context east").says(&["No definition was given up"]);
 }

@@ -56,7 +56,10 @@ impl Api {
 
     /// The certificate authorities by which the node is verified, in PEM; `None` without TLS, and for those of the system.
     pub(crate) fn authorities(&self) -> Option<&[u8]> {
-        self.access.trusted.as_deref().filter(|_| self.url.starts_with("https://"))
+        if !self.url.starts_with("https://") {
+            return None;
+        }
+        self.access.trusted.as_deref()
     }
 
     /// Formats a command for the user to run against this node: `tandem WORDS --url URL`.

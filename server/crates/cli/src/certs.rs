@@ -152,7 +152,9 @@ fn init(config: &Config, paths: &[PathBuf], used: Used, output: Output) -> Resul
         }
         Used::Refuse | Used::Open | Used::Secure => secure(&folders, output)?,
     }
-    if let Some(owner) = User::parse(&RUN_AS.get(config)).filter(|_| user::is_root()) {
+    if user::is_root()
+        && let Some(owner) = User::parse(&RUN_AS.get(config))
+    {
         paths.iter().try_for_each(|path| owner.own(path))?;
     }
     Ok(())

@@ -1,4 +1,11 @@
 //! The HTTP/1.1 client: one request per connection.
+//!
+//! It drives hyper itself, because `reqwest` differs in two ways that cannot be configured:
+//!
+//! - A node refuses a body that is too large, or whose sender is not signed in, without reading it. `reqwest` then may report the
+//!   broken pipe and lose the response, but `tandem load` needs the 413 to split its batch, and to know that nothing was written.
+//! - `reqwest` resolves the path segments `.` and `..`, even escaped ones. Both are valid ids, so `DELETE /orders/_doc/%2E%2E` would
+//!   be sent as `DELETE /orders/`.
 
 use http::HeaderMap;
 use http_body_util::{BodyExt as _, Full};
@@ -231,6 +238,26 @@ mod tests {
     async fn a_response_counts_although_the_body_was_not_read() {
         let response = call(1 << 20, "HTTP/1.1 413 No\r\nContent-Length: 2\r\n\r\nno").await.unwrap();
         assert_eq!((response.status, response.header("content-length"), response.body.as_slice()), (413, Some("2"), &b"no"[..]));
+    }
+
+    #[tokio::test]
+    async fn an_id_of_dots_is_sent_as_it_is() {
+        let listener = net::listen(([127, 0, 0, 1], 0).into()).await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let request = Request { method: "DELETE".to_owned(), url, path: "/orders/_doc/..".to_owned(), ..Request::default() };
+        let expected = "DELETE /orders/_doc/.. HTTP/1.1";
+
+        // The server hangs up after it has read the request line.
+        let serve = async {
+            let mut socket = listener.accept().await.unwrap().0;
+            let mut line = vec![0; expected.len()];
+            socket.read_exact(&mut line).await.unwrap();
+            line
+        };
+        let access = Access::default();
+        let (_, line) = tokio::join!(Box::pin(send(&request, &access, Duration::from_secs(20))), serve);
+
+        assert_eq!(line, expected.as_bytes());
     }
 
     #[tokio::test]

@@ -67,13 +67,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 
 async fn examine(api: &Api, arguments: &Arguments) -> Result<DoctorJson> {
     let api = api.within(total_timeout(arguments.timeout) + arguments.timeout);
-    let path = format!("{PATH}?max_lag={}ms", arguments.max_lag.as_millis());
-    let response = match api.read(&format!("{path}&answer_timeout={}ms", arguments.timeout.as_millis())).await {
-        // Release 0.11 does not know that parameter.
-        Err(error) if error.status() == 400 => api.read(&path).await,
-        response => response,
-    };
-    match response {
+    let path = format!("{PATH}?max_lag={}ms&answer_timeout={}ms", arguments.max_lag.as_millis(), arguments.timeout.as_millis());
+    match api.read(&path).await {
         // What the node has answered has a name. Any other error is one of the connection.
         Err(error) if !matches!(error, Error::Named { .. }) => Ok(only(DoctorFindingJson::node_unreachable(&error.to_string()))),
         response => response,
@@ -105,12 +100,6 @@ fn add_summary(page: &mut Page, report: &DoctorJson, nodes: Option<u64>) {
     for (name, why) in &report.not_checked {
         page.line(&format!("not checked: {name}: {why}"));
     }
-    if report.notes.is_none() {
-        page.line("not checked: protection, backups and the shard limit, because the node runs release 0.11");
-        if !report.findings.is_empty() {
-            page.line("The advice of that release does not allow for a standby, which forwards deletions and changes to its leader.");
-        }
-    }
     if report.problems + report.warnings > 0 {
         page.toned(
             Tone::Heading,
@@ -120,7 +109,7 @@ fn add_summary(page: &mut Page, report: &DoctorJson, nodes: Option<u64>) {
     }
     let name = if report.cluster.is_empty() { "the cluster" } else { &report.cluster };
     let nodes = nodes.map(|nodes| format!(" ({})", counted(nodes, "node"))).unwrap_or_default();
-    let scope = if report.not_checked.is_empty() && report.notes.is_some() { "" } else { ", as far as it was checked" };
+    let scope = if report.not_checked.is_empty() { "" } else { ", as far as it was checked" };
     page.toned(Tone::Good, &format!("Nothing is wrong with {name}{nodes}{scope}."));
 }
 

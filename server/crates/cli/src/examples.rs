@@ -40,6 +40,7 @@ const EXAMPLES: &[&str] = &[
     "tandem dr undelete restore orders --as orders-saved --without-aliases",
     "tandem dr undelete purge 'logs-*' --retired",
     "tandem dr drill start --prefix drill- --context west",
+    "tandem dr drill start --group shop --ttl 2h",
     "tandem dr drill end",
     "tandem dr drill list",
     "tandem dr drill report Xq3vT8kPR0a",
@@ -64,29 +65,10 @@ const EXAMPLES: &[&str] = &[
     "tandem replication keep --dry-run",
     "tandem replication operations --context west",
     "tandem replication readiness --max-lag 30s",
-    "tandem replication rehearse start standby --prefix drill-",
-    "tandem replication rehearse end standby",
-    "tandem replication rehearse list",
-    "tandem replication rehearse report Xq3vT8kPR0a",
-    "tandem replication rehearse forget Xq3vT8kPR0a",
-    "tandem replication rehearse schedule standby --cron '0 3 * * 0'",
-    "tandem replication rehearse unschedule standby",
     "tandem replication group create shop --from east --pattern 'shop-*'",
     "tandem replication group edit shop --apply-delay 1h",
     "tandem replication group show shop",
     "tandem replication group delete shop",
-    "tandem replication retired list",
-    "tandem replication retired restore orders --as orders-old",
-    "tandem replication retired purge 'logs-*'",
-    "tandem replication deleted list",
-    "tandem replication deleted restore orders",
-    "tandem replication deleted purge orders",
-    "tandem replication lost list",
-    "tandem replication lost show orders --size 20",
-    "tandem replication lost replay orders --dry-run",
-    "tandem replication lost discard orders --id 17",
-    "tandem replication lost purge orders",
-    "tandem replication lost definitions",
     "tandem migrate plan 'logs-*' --from old",
     "tandem migrate start 'logs-*' --from old --wait",
     "tandem migrate status",
@@ -145,7 +127,7 @@ const EXAMPLES: &[&str] = &[
 /// Returns the definition of the command line, with the examples.
 pub fn command() -> Command {
     let root = Arguments::command().mut_subcommands(|command| with_examples(command, "tandem"));
-    help::with_commands_by_task(help::without_unused_node_settings(root))
+    help::with_commands_by_task(help::with_node_settings(root))
 }
 
 fn with_examples(command: Command, parent: &str) -> Command {

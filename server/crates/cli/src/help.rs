@@ -1,6 +1,8 @@
 //! The layout of the help: commands by task, and the settings of a node only where they are read.
 
-use clap::{Arg, Command};
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Command};
 use std::fmt::Write as _;
 
 /// The heading of the options that configure a node.
@@ -36,10 +38,53 @@ pub(crate) fn with_commands_by_task(root: Command) -> Command {
     root.help_template(template)
 }
 
-/// Hides the settings of a node in the commands that ignore them. Those still accept them, as earlier releases did.
-pub(crate) fn without_unused_node_settings(root: Command) -> Command {
-    let is_inherited = |option: &&Arg| option.is_global_set() && option.get_help_heading() == Some(NODE_HEADING);
-    let hidden: Vec<Arg> = root.get_arguments().filter(is_inherited).map(|option| option.clone().hide(true)).collect();
-    // A command does not inherit an option of which it has its own.
-    root.mut_subcommands(|command| if NODE_COMMANDS.contains(&command.get_name()) { command } else { command.args(hidden.clone()) })
+/// Lets the commands that read the settings of a node take them after their name too.
+pub(crate) fn with_node_settings(root: Command) -> Command {
+    // clap passes the values of a global option up as well, so they arrive in the root's options of the same name.
+    let settings: Vec<Arg> =
+        node_settings(&root).filter(|option| option.get_id() != "join_token").map(|option| option.clone().global(true)).collect();
+    root.mut_subcommands(|command| if NODE_COMMANDS.contains(&command.get_name()) { command.args(settings.clone()) } else { command })
+}
+
+/// Refuses the settings of a node before a command that would ignore them. After its name, clap does that.
+pub(crate) fn refuse_unused_node_settings(root: &mut Command, matches: &ArgMatches) -> Result<(), clap::Error> {
+    let Some(name) = matches.subcommand_name() else { return Ok(()) };
+    if NODE_COMMANDS.contains(&name) {
+        return Ok(());
+    }
+
+    let is_given = |option: &&Arg| matches.value_source(option.get_id().as_str()) == Some(ValueSource::CommandLine);
+    let Some(option) = node_settings(root).find(is_given) else { return Ok(()) };
+    let message = format!("'{option}' is a setting of a node, which `tandem {name}` does not read");
+    Err(root.error(ErrorKind::ArgumentConflict, message))
+}
+
+fn node_settings(root: &Command) -> impl Iterator<Item = &Arg> {
+    root.get_arguments().filter(|option| option.get_help_heading() == Some(NODE_HEADING))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Arguments;
+
+    fn parse(line: &str) -> Result<Arguments, clap::Error> {
+        Arguments::from_words(line.split(' ').map(Into::into).collect()).map(|(arguments, _)| arguments)
+    }
+
+    #[test]
+    fn a_command_that_reads_node_settings_takes_them_anywhere() {
+        for line in ["tandem -E a=b --insecure certs list", "tandem certs -E a=b --insecure list", "tandem --insecure certs list -E a=b"] {
+            let node = parse(line).unwrap().node;
+            assert_eq!(node.set, ["a=b"], "{line}");
+            assert!(node.insecure, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_client_command_refuses_node_settings() {
+        for line in ["tandem -E a=b dr status", "tandem dr status -E a=b", "tandem --insecure status", "tandem status --config a.yml"] {
+            assert_eq!(parse(line).unwrap_err().exit_code(), 2, "{line}");
+        }
+        assert!(parse("tandem --json status").is_ok());
+    }
 }

@@ -238,7 +238,9 @@ fn without_connection(mut words: impl Iterator<Item = String>) -> String {
         let short_options = word.strip_prefix('-').filter(|rest| !rest.starts_with('-')).and_then(|rest| rest.split_once('u'));
         match short_options.filter(|(before, _)| before.chars().all(|option| option == 'y')) {
             Some((before, user)) => {
-                kept.extend((!before.is_empty()).then(|| format!("-{before}")));
+                if !before.is_empty() {
+                    kept.push(format!("-{before}"));
+                }
                 if user.is_empty() {
                     words.next();
                 }

@@ -48,9 +48,10 @@ mod words;
 
 pub use examples::command;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{ArgMatches, Args, FromArgMatches as _, Parser, Subcommand};
 use help::NODE_HEADING;
 use output::Output;
+use std::ffi::OsString;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -92,19 +93,19 @@ pub struct Arguments {
 #[derive(Debug, Args)]
 struct NodeArguments {
     /// The configuration file; default: opensearch.yml in $OPENSEARCH_PATH_CONF or in the working directory
-    #[arg(long, value_name = "FILE", global = true, help_heading = NODE_HEADING)]
+    #[arg(long, value_name = "FILE", help_heading = NODE_HEADING)]
     config: Option<PathBuf>,
     /// Sets one setting; may be given many times
-    #[arg(short = 'E', value_name = "KEY=VALUE", global = true, help_heading = NODE_HEADING)]
+    #[arg(short = 'E', value_name = "KEY=VALUE", help_heading = NODE_HEADING)]
     set: Vec<String>,
     /// Let a node without TLS and authentication listen beyond loopback
-    #[arg(long, global = true, help_heading = NODE_HEADING)]
+    #[arg(long, help_heading = NODE_HEADING)]
     insecure: bool,
     /// The token that `tandem certs token` printed on a node of the secured cluster to join; also $TANDEM_JOIN_TOKEN
     #[arg(long, value_name = "TOKEN", help_heading = NODE_HEADING)]
     join_token: Option<String>,
     /// Run a copied data folder as a cluster of its own, without connections, policies or notifications; the same name on each node
-    #[arg(long, value_name = "NAME", global = true, help_heading = NODE_HEADING)]
+    #[arg(long, value_name = "NAME", help_heading = NODE_HEADING)]
     #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
     new_identity: Option<String>,
 }
@@ -171,9 +172,16 @@ pub enum Verb {
 impl Arguments {
     /// Parses the arguments of this process. Exits after printing the help or a usage error.
     pub fn from_command_line() -> Self {
-        let matches = command().get_matches_from(hidden_arguments::typed_arguments());
+        let (arguments, matches) = Self::from_words(hidden_arguments::typed_arguments()).unwrap_or_else(|error| error.exit());
         hidden_arguments::hide_passwords(&matches);
-        clap::FromArgMatches::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+        arguments
+    }
+
+    fn from_words(words: Vec<OsString>) -> Result<(Self, ArgMatches), clap::Error> {
+        let mut command = command();
+        let matches = command.try_get_matches_from_mut(words)?;
+        help::refuse_unused_node_settings(&mut command, &matches)?;
+        Ok((Self::from_arg_matches(&matches)?, matches))
     }
 
     /// Loads the configuration from the file, the environment and these arguments.
@@ -273,7 +281,7 @@ pub fn say(bytes: &[u8]) {
 
 /// Writes one line to standard error, with control characters escaped.
 pub fn complain(text: &str) {
-    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(&wording::plain(&wording::as_pair(text)), &['\n', '\t']));
+    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(&wording::plain(text), &['\n', '\t']));
 }
 
 /// Returns the version with its commit.

@@ -1,7 +1,6 @@
 //! `tandem completions` and `tandem man`, made from the definitions of the options.
 
 use super::output::{Output, write};
-use clap::CommandFactory as _;
 use clap_complete::Shell;
 use serde_json::json;
 use std::path::Path;
@@ -12,7 +11,7 @@ use tandem_common::env::fs;
 /// Prints the completion script of a shell.
 pub(crate) fn completions(shell: Shell, output: Output) -> ExitCode {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut super::Arguments::command(), "tandem", &mut script);
+    clap_complete::generate(shell, &mut super::examples::command(), "tandem", &mut script);
     print("script", &script, output);
     ExitCode::SUCCESS
 }

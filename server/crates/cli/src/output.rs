@@ -180,7 +180,9 @@ impl Page {
         let mut lines = Vec::new();
         for (tone, line) in &self.lines {
             let letters: Vec<char> = line.chars().collect();
-            lines.extend(letters.is_empty().then(String::new));
+            if letters.is_empty() {
+                lines.push(String::new());
+            }
             lines.extend(letters.chunks(width.max(1)).map(|part| tone.paint(&part.iter().collect::<String>())));
         }
         let room = height.saturating_sub(2).max(1);

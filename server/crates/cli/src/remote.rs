@@ -140,7 +140,10 @@ async fn info(api: &Api) -> Result<Value> {
 }
 
 fn round_trip(remote: &Value) -> String {
-    let millis = remote["tandem"]["round_trip_millis"].as_f64().filter(|_| remote["connected"] == true);
+    if remote["connected"] != true {
+        return String::new();
+    }
+    let millis = remote["tandem"]["round_trip_millis"].as_f64();
     millis.map(|millis| format!("{millis:.1}ms")).unwrap_or_default()
 }
 

@@ -93,8 +93,10 @@ impl LeaderTarget {
     /// As [`Target::resolve`].
     pub(crate) fn api(&self, own: &Target) -> Result<Option<Api>> {
         let Some(url) = &self.leader_url else { return Ok(None) };
+        // A data folder has its own CA.
+        let own_cacert = if self.leader_data.is_none() { own.cacert.clone() } else { None };
         let mut target = Target {
-            cacert: self.leader_cacert.clone().or_else(|| own.cacert.clone().filter(|_| self.leader_data.is_none())),
+            cacert: self.leader_cacert.clone().or(own_cacert),
             user: self.leader_user.clone(),
             password_file: self.leader_password_file.clone(),
             cert: self.leader_cert.clone(),
@@ -224,9 +226,11 @@ impl Target {
 
     /// Returns the end of the message of a failed sign-in, if a context applies that the user has not chosen.
     fn stale_context_advice(&self) -> String {
+        if self.context.is_some() || self.data.is_some() {
+            return String::new();
+        }
         let all = Contexts::load().unwrap_or_default();
-        let url = self.named_url().filter(|_| self.context.is_none() && self.data.is_none());
-        let Some((name, _)) = url.and_then(|url| all.find_for_url(&url)) else { return String::new() };
+        let Some((name, _)) = self.named_url().and_then(|url| all.find_for_url(&url)) else { return String::new() };
         format!(". The context {name} was saved for this URL; if it is stale, give --data, or run: tandem context delete {}", quoted(name))
     }
 
@@ -283,7 +287,10 @@ impl Target {
             None => ("admin", None),
         };
         let from_file = self.password_file.as_deref().map(text).transpose()?;
-        let password = typed.or(from_file).or_else(|| variable("TANDEM_PASSWORD")).or_else(|| first_password.filter(|_| name == "admin"));
+        let mut password = typed.or(from_file).or_else(|| variable("TANDEM_PASSWORD"));
+        if password.is_none() && name == "admin" {
+            password = first_password;
+        }
         match password {
             Some(password) => {
                 let pair = format!("{name}:{}", password.trim_end_matches(['\r', '\n']));

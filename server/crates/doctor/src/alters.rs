@@ -4,7 +4,7 @@ use super::facts::Facts;
 use super::{Report, Severity};
 use std::time::Duration;
 use tandem_api::alter::{AlterList, AlterStatus, is_catching_up};
-use tandem_api::client::{Client, read};
+use tandem_api::client::{Client, if_permitted, read};
 use tandem_api::text::{counted, quoted};
 use tandem_common::Result;
 
@@ -13,11 +13,8 @@ const STUCK_AFTER: Duration = Duration::from_secs(2 * 60);
 const CATCHING_UP_STUCK_AFTER: Duration = Duration::from_secs(30 * 60);
 
 pub(super) async fn find(client: &dyn Client) -> Result<Vec<AlterStatus>> {
-    match read::<AlterList>(client, "/_alter").await {
-        // An earlier release lacks the route, and a role that was made for it lacks the permission.
-        Err(error) if matches!(error.status(), 400 | 403 | 404 | 405) => Ok(Vec::new()),
-        response => response.map(|list| list.alters),
-    }
+    let list = if_permitted(read::<AlterList>(client, "/_alter").await)?;
+    Ok(list.map(|list| list.alters).unwrap_or_default())
 }
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {

@@ -1,6 +1,6 @@
 //! Prints the server's assessment of a pair and of other groups.
 //!
-//! Scripts rely on the check names and severities of release 0.11, so a problem keeps those that its situation had there.
+//! Scripts rely on the check names and severities of the manual, so a problem is reported under those of its situation.
 //! Only what leaves a pair unprotected is always a problem.
 
 use super::Severity::{Note, Problem as Failure, Warning};
@@ -71,7 +71,7 @@ fn with_details<'a>(problem: &'a Problem, group: Option<&'a Group>) -> &'a Probl
 /// Returns the severity and the check for a problem of this cluster.
 fn classify<'a>(problem: &'a Problem, members: &[Follower]) -> (Severity, &'a str) {
     let is_paused_by_error =
-        |member: &Follower| member.state == ReplicationState::Paused && PauseCause::of(&member.details.reason) != PauseCause::Requested;
+        |member: &Follower| member.state == ReplicationState::Paused && PauseCause::stored_or_parsed(None, &member.details.reason) != PauseCause::Requested;
     let has_failed = |member: &Follower| member.failure().is_some();
     let traits = problem.kind.traits();
     let check = traits.doctor_check.unwrap_or(problem.kind.as_str());

@@ -25,9 +25,11 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         report.findings.push(Finding::node_unreachable(why));
     }
     quorum(facts, report);
-    for failure in items(&facts.node_stats["_nodes"]["failures"]).iter().filter(|_| facts.no_manager.is_none()) {
-        let message = format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
-        report.add(Problem, "node_unreachable", message).advise("Check its load, its log and the network; restart it if it hangs.");
+    if facts.no_manager.is_none() {
+        for failure in items(&facts.node_stats["_nodes"]["failures"]) {
+            let message = format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
+            report.add(Problem, "node_unreachable", message).advise("Check its load, its log and the network; restart it if it hangs.");
+        }
     }
     disks(facts, report);
     files(facts, report);

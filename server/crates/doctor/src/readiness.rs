@@ -32,8 +32,8 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         let Some(trouble) = standby.describe_not_ready() else { continue };
         match facts.replication.pair.as_ref().filter(|pair| pair.is_about(&standby.group)) {
             Some(pair) if is_pair_told || pair.state == ProtectionState::Protected => {}
-            // A standby of release 0.11 gives no report, so its readiness is all that is known.
-            Some(pair) if !report.has(ProblemKind::NoReport.as_str()) && !pair.awaits_upgrade() => {
+            // Without the standby's report, no other finding says why.
+            Some(_) if !report.has(ProblemKind::NoReport.as_str()) => {
                 let message = format!("{} is not ready to take over; the other findings say why", standby.cluster_name);
                 report.add(Warning, "standby_not_ready", message);
             }

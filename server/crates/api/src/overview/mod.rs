@@ -89,14 +89,6 @@ impl Overview {
         self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty() && self.two_leaders.is_empty()
     }
 
-    /// Whether a group keeps this follower although its leader index is deleted: for a delay, or until its replacement is copied.
-    pub fn is_held_deletion(&self, follower: &Follower) -> bool {
-        let index = &follower.index;
-        self.groups
-            .iter()
-            .any(|group| group.held_deletions().contains(index) || group.replacing().any(|(_, sources)| sources.contains(index)))
-    }
-
     /// Whether the status of the pair speaks for this group.
     pub fn is_pair_group(&self, group: &str) -> bool {
         self.pair.as_ref().is_some_and(|pair| pair.is_about(group))

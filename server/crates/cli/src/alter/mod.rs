@@ -11,7 +11,6 @@ use crate::leader::{self, RunsAt};
 use crate::output::{Output, Page, failure_if, to_json, trouble_if};
 use crate::plan::Consent;
 use crate::progress::{self, POLL_INTERVAL, Progress, Unit};
-use crate::replication::call_new;
 use crate::target::Target;
 use crate::words::{parse_name, parse_time, quoted};
 use std::path::PathBuf;
@@ -102,7 +101,7 @@ impl Arguments {
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let api = leader::api(&arguments.target, arguments.runs_at()).await?;
     let Some(index) = &arguments.index else {
-        let list: AlterList = call_new(&api, "GET", "/_alter", None).await?;
+        let list: AlterList = api.request("GET", "/_alter", None).await?;
         output.print(&list, &pages::list(&list.alters));
         return Ok(ExitCode::SUCCESS);
     };
@@ -110,18 +109,15 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let control = &arguments.control;
     if let Some(throttle) = &control.throttle {
         let path = format!("{}/_throttle", command.path);
-        command.print(&call_new(&command.api, "POST", &path, Some(&to_json(throttle))).await?);
+        command.print(&command.api.request("POST", &path, Some(&to_json(throttle))).await?);
     } else if let Some(hold) = control.max_hold {
-        // Release 0.12 removes the rate unless it is sent again. It has no queues, whose rate may differ from that of their current index.
-        let status: AlterStatus = call_new(&command.api, "GET", &command.path, None).await?;
-        let body = to_json(&ThrottleRequest { documents_per_second: status.documents_per_second });
         let path = format!("{}/_throttle?max_hold={}ms", command.path, hold.as_millis());
-        command.print(&call_new(&command.api, "POST", &path, status.queue.is_none().then_some(&body)).await?);
+        command.print(&command.api.request("POST", &path, None).await?);
     } else if control.cancel {
-        let status = call_new(&command.api, "POST", &format!("{}/_cancel", command.path), None).await?;
+        let status = command.api.request("POST", &format!("{}/_cancel", command.path), None).await?;
         return Box::pin(command.wait(status, "cancelled")).await;
     } else if control.status || control.wait {
-        let status = call_new(&command.api, "GET", &command.path, None).await?;
+        let status = command.api.request("GET", &command.path, None).await?;
         if control.wait {
             return Box::pin(command.wait(status, "done")).await;
         }
@@ -152,7 +148,7 @@ impl AlterCommand {
             again: options.again,
         });
         let dry_run = format!("{}?dry_run=true", self.path);
-        let planned: AlterPlan = progress::during("trying a sample", Box::pin(call_new(&self.api, "POST", &dry_run, Some(&body)))).await?;
+        let planned: AlterPlan = progress::during("trying a sample", Box::pin(self.api.request("POST", &dry_run, Some(&body)))).await?;
         if !planned.blockers.is_empty() && !consent.dry_run {
             self.output.tell(&pages::subject(&planned));
             return Err(Error::illegal_argument(format!("nothing was changed: {}", pages::with_options(&planned.blockers.join("; ")))));

@@ -87,7 +87,9 @@ pub(super) fn add_outcome(page: &mut Page, api: &Api, status: &AlterStatus, queu
     } else {
         page.toned(tone(status), &format!("{} has stopped with {altered} altered: {}", status.index, activity(status)));
         page.line("The same command goes on with the indices that still need the change.");
-        if let Some(pipeline) = queue.pipeline.as_ref().filter(|_| !queue.altered.is_empty()) {
+        if let Some(pipeline) = &queue.pipeline
+            && !queue.altered.is_empty()
+        {
             let altered = queue.altered.join(", ");
             page.line(&format!(
                 "Only this cluster knows where {pipeline} has run. At another, or with another command, leave out: {altered}"

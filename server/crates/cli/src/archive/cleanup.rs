@@ -10,7 +10,7 @@ use crate::words::{counted, parse_name};
 use std::process::ExitCode;
 use tandem_api::archive::ArchiveRemovedJson;
 use tandem_common::units::format_bytes;
-use tandem_common::{Error, ErrorKind, Result};
+use tandem_common::Result;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Expire {
@@ -54,12 +54,7 @@ impl RemoveTimeline {
 async fn delete(api: &Api, method: &str, target: &str, consent: &Consent, output: Output) -> Result<ExitCode> {
     let patient = api.within(WORK_WAIT_MAX);
     let dry_run = format!("{target}dry_run=true");
-    let planned: ArchiveRemovedJson = match progress::during("reading the archive", patient.request(method, &dry_run, None)).await {
-        Err(error) if error.is(ErrorKind::UnknownRoute) => {
-            return Err(Error::illegal_argument(format!("{} is not Tandem 0.12 or newer, which this command needs", api.url())));
-        }
-        planned => planned?,
-    };
+    let planned: ArchiveRemovedJson = progress::during("reading the archive", patient.request(method, &dry_run, None)).await?;
     let mut steps = vec![format!("Delete {}.", amount(&planned))];
     steps.extend(planned.partly_kept.iter().map(|id| format!("Keep the objects of timeline {id} that other timelines need.")));
     let warnings = planned.timelines.iter().map(|id| format!("No time of timeline {id} can be restored afterwards.")).collect();

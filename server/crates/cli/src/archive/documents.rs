@@ -6,7 +6,6 @@ use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress;
-use crate::replication::call_new;
 use crate::words::{counted, grouped};
 use serde_json::Value;
 use std::process::ExitCode;
@@ -26,7 +25,7 @@ pub(super) async fn restore(
     let patient = api.within(WORK_WAIT_MAX);
     let path = format!("{}/_restore_documents", path_of(repository));
     let dry_run = format!("{path}?dry_run=true");
-    let planned: RestoredDocumentsJson = progress::during("planning", call_new(&patient, "POST", &dry_run, Some(&body))).await?;
+    let planned: RestoredDocumentsJson = progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await?;
     let repeat = how_to_repeat(api, words, &planned);
     if !consent.is_given(&plan(&planned, &repeat), output)? {
         return Ok(ExitCode::SUCCESS);

@@ -108,7 +108,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 /// Adds what to do to the errors that a first use meets.
 pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
     let reason = if error.is(ErrorKind::UnknownRoute) {
-        format!("{} is not Tandem 0.11 or newer, and has no archive", api.url())
+        format!("{} is not Tandem, and has no archive", api.url())
     } else if error.type_name() == "repository_missing_exception" {
         let add = api.command("snapshot repositories add NAME LOCATION");
         format!("{error}; a restore also takes a location, such as ./FOLDER or s3://BUCKET/PATH. To register the repository: {add}")

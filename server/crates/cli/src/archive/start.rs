@@ -14,8 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::archive::{ArchiveStartedJson, ArchiveState, ArchiveStatusJson, NEW_TIMELINE_COST};
-use tandem_common::env::clock;
-use tandem_common::{Error, Result};
+use tandem_common::{Result, poll_until};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Start {
@@ -116,9 +115,6 @@ impl Starting {
     /// Asks for a dry run. Changes nothing, and writes no file.
     pub(crate) async fn prepare(api: &Api, mut request: Request, key_file: Option<&Path>) -> Result<Self> {
         let before: ArchiveStatusJson = api.read(API).await?;
-        if request.encrypt && before.problems.is_none() {
-            return Err(Error::illegal_argument(format!("{} is not Tandem 0.12 or newer, which --encrypt needs", api.url())));
-        }
         let key_file = key_file.or_else(|| before.key_id.is_none().then(|| Path::new(DEFAULT_FILE)));
         let key = key_file.map(KeyFile::read_or_make).transpose()?;
         let mut body = request.body(key.as_ref());
@@ -197,17 +193,19 @@ impl Starting {
 
     /// Waits until the whole cluster can be restored, or the time is up. Returns the status.
     pub(crate) async fn wait(&self, limit: Duration) -> Result<ArchiveStatusJson> {
-        let (deadline, mut progress) = (clock::now() + limit, Progress::new(""));
-        loop {
-            let status: ArchiveStatusJson = self.api.poll_as(API).await?;
-            let problems = reasons(&status);
-            let goes_on =
-                clock::now() < deadline && !matches!(status.state, ArchiveState::Off | ArchiveState::Stopped | ArchiveState::Standby);
-            let Some(first) = problems.first().filter(|_| goes_on) else { return Ok(status) };
+        let mut progress = Progress::new("");
+        let is_done = |polled: &Result<ArchiveStatusJson>| {
+            let Ok(status) = polled else { return true };
+            if matches!(status.state, ArchiveState::Off | ArchiveState::Stopped | ArchiveState::Standby) {
+                return true;
+            }
+            let problems = reasons(status);
+            let Some(first) = problems.first() else { return true };
             progress.rename(first);
             progress.tick();
-            clock::sleep(POLL_INTERVAL).await;
-        }
+            false
+        };
+        poll_until(POLL_INTERVAL, limit, || self.api.poll_as(API), is_done).await
     }
 
     pub(crate) fn add_outcome(&self, status: &ArchiveStatusJson, page: &mut Page) {

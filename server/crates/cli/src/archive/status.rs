@@ -62,52 +62,23 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
         add_restores(api, restores, &mut page);
     }
     output.print(&StatusOutput { status: &status, restores: restores.as_ref() }, &page);
-    let has_failed = match &status.problems {
-        Some(problems) => problems.iter().any(|problem| problem.severity > Severity::Warning),
-        None => !unassessed_errors(&status).is_empty(),
-    };
+    let has_failed = status.problems.iter().flatten().any(|problem| problem.severity > Severity::Warning);
     Ok(trouble_if(has_failed || !matches!(status.state, ArchiveState::Running | ArchiveState::Standby)))
 }
 
 /// Returns why the whole cluster cannot be restored to about the present. Nothing only if the server says that it can.
 pub(crate) fn reasons(status: &ArchiveStatusJson) -> Vec<String> {
-    let mut reasons: Vec<String> = match &status.problems {
-        Some(problems) => {
-            problems.iter().filter(|problem| problem.kind == ProblemKind::ArchiveBehind).map(|problem| problem.message.clone()).collect()
-        }
-        None => {
-            let lacking = status.lacking.iter().map(|lack| format!("the archive lacks {}: {}", lack.index, lack.reason));
-            status.error.iter().map(|error| format!("the archive is not written: {error}")).chain(lacking).collect()
-        }
-    };
+    let behind = status.problems.iter().flatten().filter(|problem| problem.kind == ProblemKind::ArchiveBehind);
+    let mut reasons: Vec<String> = behind.map(|problem| problem.message.clone()).collect();
     if reasons.is_empty() && status.state != ArchiveState::Running {
         reasons.push(format!("the archive is {}", status.state));
     }
     reasons
 }
 
-/// Returns the errors in a status of release 0.11, which lists no problems.
-fn unassessed_errors(status: &ArchiveStatusJson) -> Vec<String> {
-    if matches!(status.state, ArchiveState::Off | ArchiveState::Standby) {
-        return Vec::new();
-    }
-    let mut errors = reasons(status);
-    errors.extend(status.missing_timeline.iter().map(|timeline| format!("the repository lacks the earlier timeline {timeline}")));
-    errors.extend(status.last_check.iter().filter_map(|check| Some(format!("the last check has failed: {}", check.problem.as_ref()?))));
-    errors
-}
-
 /// Adds the problems that the server has found, each with its remedy.
 pub(super) fn add_problems(api: &Api, status: &ArchiveStatusJson, page: &mut Page) {
-    let Some(problems) = &status.problems else {
-        unassessed_errors(status).iter().for_each(|error| page.toned(Tone::Bad, error));
-        status.warning.iter().for_each(|warning| page.toned(Tone::Warning, warning));
-        if status.restorable_to.is_some() {
-            page.line(&format!("Not checked: whether the archive is late. Release 0.11 tells that only to: {}", api.command("doctor")));
-        }
-        return;
-    };
-    for problem in problems {
+    for problem in status.problems.iter().flatten() {
         page.gap();
         page.toned(if problem.severity == Severity::Critical { Tone::Bad } else { Tone::Warning }, &problem.message);
         page.line(&format!("  {}", problem.remedy.advice));

@@ -65,7 +65,8 @@ async fn exchange(mut socket: TcpStream, demo: &Demo<'_>) -> io::Result<()> {
         socket.write_all(&response).await?;
         socket.shutdown().await?;
         // Closing with unread bytes would reset the connection, and the response might be lost.
-        (&mut socket).take(HEAD_BYTES_MAX as u64).read_to_end(&mut Vec::new()).await.map(drop)
+        (&mut socket).take(HEAD_BYTES_MAX as u64).read_to_end(&mut Vec::new()).await?;
+        Ok(())
     };
     clock::timeout(CLIENT_WAIT_MAX, sent).await.unwrap_or(Ok(()))
 }

@@ -43,7 +43,8 @@ pub(super) fn check_settings(settings: &[String]) -> Result<()> {
         let key = setting.split('=').next().unwrap_or_default();
         return Err(Error::illegal_argument(format!("[{key}] cannot be set in the demo; see --port and --data")));
     }
-    Config::load(&ConfigSources { file: Some("/dev/null".into()), overrides: settings.to_vec(), ..ConfigSources::default() }).map(drop)
+    Config::load(&ConfigSources { file: Some("/dev/null".into()), overrides: settings.to_vec(), ..ConfigSources::default() })?;
+    Ok(())
 }
 
 /// Replaces this process by a node that the kernel kills when `supervisor` ends. Returns only if that fails.

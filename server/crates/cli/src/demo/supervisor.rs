@@ -204,5 +204,6 @@ async fn follow(west: &Api) -> Result<()> {
     }
     west.get(&format!("/_cluster/health/{INDEX}?wait_for_status=green&timeout={}s", START_MAX.as_secs())).await?;
     let is_done = |seen: &Result<Value>| !seen.as_ref().is_ok_and(|status| status["status"] != "SYNCING");
-    poll_until(LOOK_INTERVAL, Duration::MAX, || west.get(&status), is_done).await.map(drop)
+    poll_until(LOOK_INTERVAL, Duration::MAX, || west.get(&status), is_done).await?;
+    Ok(())
 }

@@ -37,7 +37,7 @@ struct Isolated<'a> {
 impl LeadAlone {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let status = progress::during("asking the clusters", ProtectionStatus::fetch(api)).await?;
-        let status = status.ok_or_else(|| Error::illegal_argument(format!("{} is not Tandem 0.12 or newer", api.url())))?;
+        let status = status.ok_or_else(|| super::not_tandem(api))?;
         let role = match &status.group {
             Some(group) => Some(api.read::<GroupJson>(&format!("{API}/_group/{}", segment(group))).await?.head.role),
             None => None,
@@ -94,7 +94,10 @@ impl<'a> Isolated<'a> {
         if !waits_for_standby && !has_lost_witness {
             return refuse(format!("the writes of {here} do not wait for {}, so it need not lead alone", standby.name));
         }
-        let witness = status.witness.as_ref().filter(|_| status.failover.automatic).map(|witness| witness.name.as_str());
+        let witness = match &status.witness {
+            Some(witness) if status.failover.automatic => Some(witness.name.as_str()),
+            _ => None,
+        };
         Ok(Self { group, leader: here, standby: &standby.name, reaches_standby, waits_for_standby, witness, has_lost_witness })
     }
 
@@ -106,7 +109,9 @@ impl<'a> Isolated<'a> {
     fn plan(&self) -> Plan {
         let Self { leader, standby, .. } = self;
         let mut plan = Plan { fields: Value::from_iter([("leader", *leader)]), ..Plan::default() };
-        plan.steps.extend(self.waits_for_standby.then(|| format!("{leader} acknowledges writes without {standby}.")));
+        if self.waits_for_standby {
+            plan.steps.push(format!("{leader} acknowledges writes without {standby}."));
+        }
         if self.has_lost_witness {
             plan.subject.line(&format!("{leader} reaches neither {standby} nor the witness."));
             plan.steps.push(format!("{leader} switches automatic failover off, and takes writes without a lease."));

@@ -6,16 +6,16 @@ mod status;
 
 pub(crate) use status::add_headline;
 
+use crate::api::Api;
 use crate::output::Output;
 use crate::plan::Consent;
-use crate::replication::{Lost, PairRejoin, Rehearse, ThePair, Undelete};
+use crate::replication::{Lost, PairRejoin, Rehearse, Undelete};
 use crate::target::Target;
 use crate::words::parse_time;
 use operation::Operator;
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::pair_operations::RemovalRequest;
-use tandem_common::wording::as_pair;
 use tandem_common::{Error, Result};
 
 const API: &str = "/_plugins/_replication/_protection";
@@ -59,7 +59,7 @@ enum Verb {
     Undelete(Undelete),
     /// Opens a writable branch of the standby's data for a test application; run it at the standby
     #[command(subcommand)]
-    Drill(Rehearse<ThePair>),
+    Drill(Rehearse),
     /// Lets a leader that has lost its standby, or also its witness, take writes again
     LeadAlone(alone::LeadAlone),
     /// Suspends automatic failover for a time; replication and fencing go on
@@ -106,7 +106,12 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 
 /// Rewords a refusal of the API for the owner of a pair, who types flags.
 fn reworded(reason: &str) -> String {
-    as_pair(reason).replace("[accept_two_leaders]", "--accept-two-leaders").replace("[accept_data_loss]", "--accept-data-loss")
+    reason.replace("[accept_two_leaders]", "--accept-two-leaders").replace("[accept_data_loss]", "--accept-data-loss")
+}
+
+/// Returns the error for a server that has no status of a pair, such as OpenSearch.
+fn not_tandem(api: &Api) -> Error {
+    Error::named("unsupported_operation_exception", 400, format!("{} is not Tandem", api.url()))
 }
 
 async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
@@ -134,8 +139,8 @@ async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_refusal_names_the_pair_and_the_flag() {
-        let reason = "replication group [standby] was not promoted: use [accept_two_leaders]";
+    fn a_refusal_names_the_flag() {
+        let reason = "the pair was not promoted: use [accept_two_leaders]";
         assert_eq!(super::reworded(reason), "the pair was not promoted: use --accept-two-leaders");
     }
 }

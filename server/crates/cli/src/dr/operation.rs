@@ -77,17 +77,7 @@ impl Operator {
     }
 
     async fn send(&self, label: &str, method: &str, route: &str, body: Option<Value>) -> Result<PairOperation> {
-        match progress::during(label, Box::pin(self.api.request(method, &format!("{API}/{route}"), body.as_ref()))).await {
-            Err(error) if error.is(ErrorKind::UnknownRoute) || error.status() == 405 => {
-                let advice = match route.split('?').next() {
-                    Some("_failover") => "Until it is, run `tandem replication promote --group standby` at the standby",
-                    Some("_switchover") => "Until it is, run `tandem replication switchover --group standby` at the standby",
-                    _ => "Upgrade the pair first",
-                };
-                Err(Error::illegal_argument(format!("{} is not Tandem 0.12 or newer. {advice}", self.api.url())))
-            }
-            outcome => outcome,
-        }
+        progress::during(label, Box::pin(self.api.request(method, &format!("{API}/{route}"), body.as_ref()))).await
     }
 
     /// Shows a plan and asks. Returns `false` after a dry run, and if there is nothing to do.

@@ -19,7 +19,7 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
     let api = api.within(RESPONSE_TIMEOUT);
     let status = match progress::during("asking the clusters", ProtectionStatus::fetch(&api)).await {
         Ok(Some(status)) => status,
-        Ok(None) => return Err(earlier_release(&api)),
+        Ok(None) => return Err(super::not_tandem(&api)),
         Err(error @ Error::Named { .. }) => return Err(error),
         // Any other error is one of the connection.
         Err(error) => {
@@ -29,16 +29,6 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
     };
     output.print(&status, &page(&status, &api));
     Ok(trouble_if(status.state != ProtectionState::Protected))
-}
-
-fn earlier_release(api: &Api) -> Error {
-    let reason = format!(
-        "{} runs release 0.11 or earlier, so the state of the pair, its data loss and its failovers cannot be checked.\n\
-         Run `{}`, and at the standby `tandem replication readiness`.",
-        api.url(),
-        api.command("doctor")
-    );
-    Error::named("unsupported_operation_exception", 400, reason)
 }
 
 /// Adds the headline of a pair as a paragraph.

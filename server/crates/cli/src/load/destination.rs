@@ -78,7 +78,11 @@ pub(super) async fn count_malformed(api: &Api, index: &str) -> Option<u64> {
 
 async fn count_at(api: &Api, path: &str) -> Option<u64> {
     let found = api.get(path).await.ok()?;
-    found["count"].as_u64().filter(|_| number(&found["_shards"]["successful"]) == number(&found["_shards"]["total"]))
+    let shards = &found["_shards"];
+    if number(&shards["successful"]) != number(&shards["total"]) {
+        return None;
+    }
+    found["count"].as_u64()
 }
 
 /// Returns whether it has worked. A user who may write but not refresh sees the documents a second later.

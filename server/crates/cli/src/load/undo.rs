@@ -104,7 +104,7 @@ pub(super) async fn run(api: &Api, name: &str, path: &Path, consent: &Consent, o
     }
     drop(progress);
     let is_empty = destination::refresh(api, &index).await && destination::count(api, &index).await == Some(0);
-    if let Some(created) = history.created.filter(|_| is_empty) {
+    if is_empty && let Some(created) = history.created {
         let kind = if matches!(created, Created::DataStream) { "/_data_stream" } else { "" };
         api.call("DELETE", &format!("{kind}/{index}"), None).await?;
         undone.index_deleted = true;

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, poll_until};
 
 const API: &str = "/_plugins/_replication/_migration";
 /// How long the server may take to read every index and definition of the old cluster.
@@ -206,9 +206,9 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Step::Finish { force, consent } => {
             let mut plan = pages::finish(&migration.alias);
             plan.warnings.extend(Box::pin(migration.left_behind()).await);
-            plan.warnings.extend(force.then(|| "Writes that only the old cluster has are not looked for.".to_owned()));
             let mut body = json!({});
             if *force {
+                plan.warnings.push("Writes that only the old cluster has are not looked for.".to_owned());
                 body["force"] = Value::Bool(true);
             }
             Box::pin(migration.change("_finish", &body, consent, plan)).await
@@ -239,15 +239,17 @@ impl Migration {
     /// Returns the status once every follower exists, or with `is_whole` once each has its first copy.
     async fn watch_copy(&self, is_whole: bool) -> Result<Value> {
         let mut progress = Progress::new("Copying");
-        loop {
-            let status = self.api.poll(&self.path()).await?;
-            let is_busy = |index: &Value| index["state"] == "waiting" || (is_whole && index["state"] == "copying");
-            if !items(&status["indices"]).iter().any(is_busy) || pages::is_wrong(&status) {
-                return Ok(status);
+        let path = self.path();
+        let is_busy = |index: &Value| index["state"] == "waiting" || (is_whole && index["state"] == "copying");
+        let is_done = |polled: &Result<Value>| {
+            let Ok(status) = polled else { return true };
+            if !items(&status["indices"]).iter().any(is_busy) || pages::is_wrong(status) {
+                return true;
             }
             progress.update(Unit::Things("documents"), number(&status["copied_documents"]), number(&status["total_documents"]));
-            clock::sleep(POLL_INTERVAL).await;
-        }
+            false
+        };
+        poll_until(POLL_INTERVAL, Duration::MAX, || self.api.poll(&path), is_done).await
     }
 
     /// Confirms and begins a step, and watches it until the migration is in a phase that lasts, or is stuck.

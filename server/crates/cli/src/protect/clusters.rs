@@ -113,8 +113,10 @@ impl Clusters {
                 Some(_) => self.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned),
                 None => self.user.clone(),
             };
+            // A data folder has its own CA.
+            let common_cacert = if data.is_none() { self.cacert.clone() } else { None };
             let target = Target {
-                cacert: cacert.clone().or_else(|| self.cacert.clone().filter(|_| data.is_none())),
+                cacert: cacert.clone().or(common_cacert),
                 user: user.clone().or(common_user),
                 password_file: password_file.clone().or_else(|| self.password_file.clone()),
                 cert: self.cert.clone(),

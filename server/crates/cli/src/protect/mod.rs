@@ -114,18 +114,6 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 /// Asks the clusters what is left to do. Fails if something has to be put right first, except in a dry run.
 async fn plan_pair(arguments: &Arguments, clusters: &[Cluster]) -> Result<(Shares, Choices)> {
     let found = progress::during("asking the clusters", Box::pin(introductions(clusters))).await?;
-    for old in found.iter().take(2).filter(|cluster| cluster.asynchronous.is_none()) {
-        crate::complain(&format!(
-            "{} runs release 0.11: it checks neither sizes nor ports, and as a standby it keeps deleted indices. Run this again after its upgrade",
-            old.cluster_name
-        ));
-    }
-    for old in found.iter().take(2).filter(|cluster| cluster.asynchronous.is_some() && cluster.facts.get("tier_demands").is_none()) {
-        crate::complain(&format!(
-            "{} runs release 0.12, so the plan may miss that the standby lacks disk space or a tier. Check both yourself",
-            old.cluster_name
-        ));
-    }
     let is_paired = found.iter().take(2).any(|cluster| cluster.without_standby.is_some() || cluster.asynchronous == Some(true));
     let mut choices = Choices { without_standby: arguments.without_standby.clone(), asynchronous: arguments.asynchronous };
     if choices.without_standby.is_none() && !choices.asynchronous && !is_paired && std::io::stdin().is_terminal() {

@@ -43,7 +43,7 @@ pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<Introducti
                 failures.push(format!("the {role}: {error}, or --{role}-password-file and --{role}-data"));
             }
             Err(error) if !error.is(ErrorKind::UnknownRoute) && error.status() != 405 => failures.push(format!("the {role}: {error}")),
-            Err(_) => failures.push(format!("the {role}: {} is not Tandem 0.11 or newer; upgrade it", cluster.api.url())),
+            Err(_) => failures.push(format!("the {role}: {} is not Tandem", cluster.api.url())),
         }
     }
     if failures.is_empty() {
@@ -65,17 +65,16 @@ impl Share {
         &self.introduction.cluster_name
     }
 
-    /// The end of the pair's maintenance window. Release 0.11 has neither windows nor this route.
+    /// The end of the pair's maintenance window.
     pub(super) async fn maintenance_until(&self) -> Option<String> {
         self.api.read::<ProtectionStatus>(&format!("{PATH}/_status")).await.ok()?.failover.maintenance_until
     }
 }
 
-/// What the operator has chosen. Release 0.11 refuses the fields that it does not know, so they are sent only when set.
+/// What the operator has chosen.
 #[derive(Clone, Default, Serialize)]
 pub(crate) struct Choices {
     pub(crate) without_standby: Option<String>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) asynchronous: bool,
 }
 
@@ -93,9 +92,6 @@ impl Shares {
     pub(crate) async fn plan(clusters: &[Cluster], introductions: Vec<IntroductionJson>, choices: &Choices) -> Result<Self> {
         let mut request = to_json(choices);
         for (field, introduction) in NAMED_AS.into_iter().zip(&introductions) {
-            if choices.asynchronous && introduction.asynchronous.is_none() {
-                return Err(Error::illegal_argument(format!("--async needs Tandem 0.12 or newer; upgrade {}", introduction.cluster_name)));
-            }
             request[field] = to_json(introduction);
         }
         let mut all = Vec::new();
@@ -163,7 +159,10 @@ impl Shares {
                 return Ok(Vec::new());
             }
             let problems = problems(&readiness);
-            let Some(first) = problems.first().filter(|_| clock::now() < deadline) else { return Ok(problems) };
+            let Some(first) = problems.first() else { return Ok(problems) };
+            if clock::now() >= deadline {
+                return Ok(problems);
+            }
             progress.rename(&format!("{} is not ready yet: {first}", standby.name()));
             progress.tick();
             clock::sleep(READINESS_INTERVAL).await;

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use tandem_api::replication::{GroupRole, ReplicationState, ResumedJson};
-use tandem_common::wording::{PAIR_GROUP, as_pair, group_label};
+use tandem_common::wording::{PAIR_GROUP, group_label};
 use tandem_common::{Error, Result, join_all};
 
 /// How many indices are changed at once.
@@ -90,7 +90,9 @@ impl Resume {
         running.iter().for_each(|group| outcomes.unchanged(&key_of(group), "was not paused"));
         let group_names: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
         let mut plan = Plan { fields: json!({"indices": paused, "groups": group_names}), ..Plan::default() };
-        plan.steps.extend((!paused.is_empty()).then(|| format!("Resume {}.", listed(&paused))));
+        if !paused.is_empty() {
+            plan.steps.push(format!("Resume {}.", listed(&paused)));
+        }
         plan.steps.extend(group_names.iter().map(|name| format!("Resume {}.", group_label(name))));
         if plan.steps.is_empty() {
             plan.steps.push("Nothing: no follower is paused.".to_owned());
@@ -258,7 +260,7 @@ impl Outcomes {
     fn failures(&self) -> Vec<String> {
         self.indices
             .iter()
-            .filter_map(|(index, outcome)| Some(format!("{}: {}", subject_of(index), as_pair(outcome["error"].as_str()?))))
+            .filter_map(|(index, outcome)| Some(format!("{}: {}", subject_of(index), outcome["error"].as_str()?)))
             .collect()
     }
 

@@ -11,7 +11,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::client::{Client as _, decode};
 use tandem_api::replication::{GroupJson, GroupPlanJson, GroupRole, GroupsJson};
-use tandem_common::{Error, ErrorKind, Result};
+use tandem_common::wording::named_group_as;
+use tandem_common::{Error, Result};
 
 /// What `--accept-data-loss` accepts.
 const FENCE_COST: &str = "Writes are then acknowledged without the follower, and are lost if the leader is lost. If the follower was \
@@ -201,12 +202,10 @@ impl Definition {
         // Putting a group that is led here would reverse its direction.
         if is_led {
             let rejoin = api.command(&format!("replication rejoin --group {}", quoted(name)));
-            return Err(Error::illegal_argument(format!(
-                "this cluster leads the group [{name}], and can edit only --alone-after. Edit it on its follower; or follow it: {rejoin}"
-            )));
+            return Err(Error::illegal_argument(format!("this cluster leads {}, and can edit only --alone-after. Edit it on its follower; or follow it: {rejoin}", named_group_as("the group", name))));
         }
         if !edits && before.is_some() {
-            return Err(Error::AlreadyExists { reason: format!("the group [{name}] exists; `replication group edit` changes it") });
+            return Err(Error::AlreadyExists { reason: format!("{} exists; `replication group edit` changes it", named_group_as("the group", name)) });
         }
         let old_body = match &response {
             Some(body) => decode::<EditableGroup>(&path(name), body)?.definition,
@@ -306,10 +305,9 @@ fn overlay(body: &mut Value, given: &Value) {
     entries(given).filter(|(_, value)| !value.is_null()).for_each(|(key, value)| body[key] = value.clone());
 }
 
-/// Returns what the clusters lack for a definition, or why it would be refused. A node before 0.11 does not say.
+/// Returns what the clusters lack for a definition, or why it would be refused.
 async fn missing(api: &Api, name: &str, definition: &Value) -> Vec<String> {
     match api.request::<GroupPlanJson>("POST", &format!("{}/_plan", path(name)), Some(definition)).await {
-        Err(error) if error.is(ErrorKind::UnknownRoute) => Vec::new(),
         Err(error) => vec![error.to_string()],
         Ok(response) => response.missing,
     }

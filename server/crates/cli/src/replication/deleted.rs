@@ -1,35 +1,16 @@
-//! `tandem replication deleted`: the indices and definitions that replication has deleted, while they can be restored.
+//! `tandem dr undelete` for the indices and definitions that replication has deleted, while they can be restored.
 
-use super::operations::call_new;
 use super::{API, Group, matches};
-use tandem_api::replication::{DeletedJson, DeletedListJson, UndeletedJson};
-
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, to_json};
 use crate::plan::{Consent, Plan};
 use crate::words::{counted, listed, parse_name};
 use serde_json::json;
-use std::process::ExitCode;
+use tandem_api::replication::{DeletedJson, DeletedListJson, UndeletedJson};
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, Result};
 
-#[derive(Debug, clap::Subcommand)]
-pub(super) enum Deleted {
-    /// Lists them, with the time at which they go for good
-    List,
-    /// Brings one back; an index becomes a regular one, with its aliases
-    Restore(Restore),
-    /// Deletes one for good, or all indices that match a pattern
-    Purge {
-        /// Its id, the name that it had, or a pattern of indices such as 'logs-*'
-        #[arg(allow_hyphen_values = true)]
-        id: String,
-        #[command(flatten)]
-        consent: Consent,
-    },
-}
-
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Debug, clap::Args)]
 pub(super) struct Restore {
     /// Its id, or the name that it had
     #[arg(allow_hyphen_values = true)]
@@ -48,44 +29,52 @@ pub(super) struct Restore {
     if_digest: Option<String>,
 }
 
-impl Deleted {
-    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let response: DeletedListJson = call_new(api, "GET", &format!("{API}/_deleted"), None).await?;
-        let all = &response.deleted;
+pub(super) async fn fetch(api: &Api) -> Result<Vec<DeletedJson>> {
+    let list: DeletedListJson = api.read(&format!("{API}/_deleted")).await?;
+    Ok(list.deleted)
+}
 
-        match self {
-            Deleted::List if all.is_empty() => output.print_line(&response, "Nothing that was deleted can be restored."),
-            Deleted::List => output.print(&response, &table(all)),
-            Deleted::Restore(Restore { id, name, without_aliases, overwrite, if_digest }) => {
-                let mut body = json!({"overwrite": overwrite});
-                name.iter().for_each(|name| body["index"] = name.as_str().into());
-                if_digest.iter().for_each(|digest| body["if_digest"] = digest.as_str().into());
-                if *without_aliases {
-                    body["include_aliases"] = false.into();
-                }
-                let restored: UndeletedJson = api.request("POST", &format!("{}/_restore", path(find(all, id)?)), Some(&body)).await?;
-                let outcome = if find(all, id)?.deletion == Some(true) { "deleted again" } else { "restored" };
-                output.print_line(&restored, &format!("{} is {outcome}", label(&restored.r#type, &restored.name)));
-            }
-            Deleted::Purge { id, consent } if id.contains('*') && all.iter().all(|one| one.name != *id) => {
-                Box::pin(purge_matching(api, all, id, consent, output)).await?;
-            }
-            Deleted::Purge { id, consent } => {
-                let one = find(all, id)?;
-                let (subject, steps) =
-                    (table(std::slice::from_ref(one)), vec![format!("Purge the deleted {}.", label(&one.r#type, &one.name))]);
-                let plan =
-                    Plan { subject, fields: json!({"deleted": [one]}), steps, warnings: vec!["It may exist nowhere else.".to_owned()] };
-                if consent.is_given(&plan, output)? {
-                    output.print_line(
-                        &api.call("DELETE", &path(one), None).await?,
-                        &format!("the deleted {} is purged", label(&one.r#type, &one.name)),
-                    );
-                }
-            }
-        }
-        Ok(ExitCode::SUCCESS)
+pub(super) async fn restore(api: &Api, all: &[DeletedJson], arguments: &Restore, output: Output) -> Result<()> {
+    let one = find(all, &arguments.id)?;
+
+    let mut body = json!({"overwrite": arguments.overwrite});
+    if let Some(name) = &arguments.name {
+        body["index"] = name.as_str().into();
     }
+    if let Some(digest) = &arguments.if_digest {
+        body["if_digest"] = digest.as_str().into();
+    }
+    if arguments.without_aliases {
+        body["include_aliases"] = false.into();
+    }
+
+    let restored: UndeletedJson = api.request("POST", &format!("{}/_restore", path(one)), Some(&body)).await?;
+    let outcome = if one.deletion == Some(true) { "deleted again" } else { "restored" };
+    output.print_line(&restored, &format!("{} is {outcome}", label(&restored.r#type, &restored.name)));
+    Ok(())
+}
+
+/// Purges the entry with this id or name, or the indices that match it as a pattern.
+pub(super) async fn purge(api: &Api, wanted: &str, consent: &Consent, output: Output) -> Result<()> {
+    let all = fetch(api).await?;
+    // The name of a template or a role may contain a star.
+    if wanted.contains('*') && all.iter().all(|one| one.name != wanted) {
+        return Box::pin(purge_matching(api, &all, wanted, consent, output)).await;
+    }
+
+    let one = find(&all, wanted)?;
+    let label = label(&one.r#type, &one.name);
+    let plan = Plan {
+        subject: table(std::slice::from_ref(one)),
+        fields: json!({"deleted": [one]}),
+        steps: vec![format!("Purge the deleted {label}.")],
+        warnings: vec!["It may exist nowhere else.".to_owned()],
+    };
+    if consent.is_given(&plan, output)? {
+        let response = api.call("DELETE", &path(one), None).await?;
+        output.print_line(&response, &format!("the deleted {label} is purged"));
+    }
+    Ok(())
 }
 
 fn path(one: &DeletedJson) -> String {

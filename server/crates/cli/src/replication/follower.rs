@@ -46,7 +46,9 @@ pub(super) fn add_dropped_by_shard(page: &mut Page, index: &str, delta: &ShardDe
 /// Adds the table of followers. `rates` has the operations per second of each follower, or is empty.
 pub(super) fn add_table(page: &mut Page, followers: &[Follower], rates: &[Option<f64>]) {
     let mut headings = vec!["FOLLOWER", "LEADER", "STATE", ">LAG", ">OPERATIONS", ">BYTES"];
-    headings.extend((!rates.is_empty()).then_some(">OPS/S"));
+    if !rates.is_empty() {
+        headings.push(">OPS/S");
+    }
     headings.push("HEALTH");
     let tone = |follower: &Follower| health::tone(health::follower_health(follower));
     let row = |(at, follower): (usize, &Follower)| {

@@ -25,10 +25,7 @@ fn row(group: &Group) -> (Tone, Vec<String>) {
 /// Returns the details that do not fit in a table row.
 fn notes(group: &Group) -> Vec<String> {
     let name = &group.name;
-    let mut notes = match &group.status.tandem.protection {
-        Some(protection) => protection.problems.iter().map(|problem| problem.message.clone()).collect(),
-        None => unassessed_problems(group),
-    };
+    let mut notes: Vec<String> = group.problems().iter().map(|problem| problem.message.clone()).collect();
     notes.extend(group.missing().map(|(index, why)| format!("{name} was promoted without {index}: {why}")));
     notes.extend(group.replacing().map(|(index, sources)| format!("{name} keeps {} until it has copied {index}", listed(sources))));
     if let Some(DelayJson { earliest: Some(earliest), held_operations, .. }) = group.delay() {
@@ -38,17 +35,6 @@ fn notes(group: &Group) -> Vec<String> {
     if !group.held_deletions().is_empty() {
         notes.push(format!("{name} still has what its leader has deleted: {}", listed(group.held_deletions())));
     }
-    notes
-}
-
-/// Returns the errors in a status of release 0.11, which lists no problems.
-fn unassessed_problems(group: &Group) -> Vec<String> {
-    let name = &group.name;
-    let mut notes: Vec<String> = group.not_followed().iter().map(|(index, why)| format!("{name} does not follow {index}: {why}")).collect();
-    for contacted in group.leadership().into_iter().flat_map(|lead| &lead.voters).filter(|voter| voter.reachable == Some(false)) {
-        notes.push(format!("{name} cannot reach the {} [{}]", contacted.voter.role, contacted.voter.name));
-    }
-    notes.extend(group.clones().iter().map(|clones| format!("{name}: {}; see tandem doctor", clones.reason)));
     notes
 }
 

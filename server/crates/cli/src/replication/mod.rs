@@ -23,9 +23,8 @@ mod wait;
 mod watch;
 
 pub(crate) use lost::Lost;
-pub(crate) use operations::call_new;
 pub(crate) use readiness::readiness_lines;
-pub(crate) use rehearse::{Rehearse, ThePair};
+pub(crate) use rehearse::Rehearse;
 pub(crate) use switch::PairRejoin;
 pub(crate) use tandem_api::overview::{Follower, Group, Overview};
 pub(crate) use undelete::Undelete;
@@ -40,7 +39,7 @@ use std::process::ExitCode;
 use tandem_api::client::if_permitted;
 use tandem_api::overview::API;
 use tandem_api::replication::{RuleJson, RulesJson};
-use tandem_common::wording::PAIR_GROUP;
+use tandem_common::wording::{PAIR_GROUP, named_group_as};
 use tandem_common::{Error, Result, pattern};
 use tandem_state::streams::split_backing_name;
 
@@ -88,21 +87,9 @@ enum Verb {
     Operations(operations::Operations),
     /// Shows what would be missing if the leader were lost now; exit code 3 if anything would
     Readiness(readiness::Readiness),
-    /// Runs DR drills, which open a writable branch of a group for a test application
-    #[command(subcommand)]
-    Rehearse(Rehearse<rehearse::NamedGroup>),
     /// Creates, edits, shows and deletes replication groups
     #[command(subcommand)]
     Group(define::Define),
-    /// Lists, restores and purges the indices that groups have retired; see `dr undelete`
-    #[command(subcommand, hide = true)]
-    Retired(retired::Retired),
-    /// Lists, restores and purges the indices and cluster metadata that replication has deleted; see `dr undelete`
-    #[command(subcommand, hide = true)]
-    Deleted(deleted::Deleted),
-    /// Lists, shows and replays the writes that this cluster gave up, as after a failover; the same as `dr lost-writes`
-    #[command(hide = true)]
-    Lost(Lost),
 }
 
 /// Runs the command.
@@ -123,11 +110,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Keep(keep) => Box::pin(keep.run(&api, output)).await,
         Verb::Operations(operations) => Box::pin(operations.run(&api, output)).await,
         Verb::Readiness(readiness) => Box::pin(readiness.run(&api, output)).await,
-        Verb::Rehearse(rehearse) => Box::pin(rehearse.run(&api, output)).await,
         Verb::Group(group) => Box::pin(group.run(&api, output)).await,
-        Verb::Deleted(deleted) => Box::pin(deleted.run(&api, output)).await,
-        Verb::Lost(lost) => Box::pin(lost.run(&api, output)).await,
-        Verb::Retired(retired) => Box::pin(retired.run(&api, output)).await,
     }
 }
 
@@ -155,9 +138,7 @@ impl Selection {
         if let Some(name) = group {
             let group = Group::named(api, name).await?;
             if !group.is_followed() {
-                return Err(Error::illegal_argument(format!(
-                    "this cluster leads the group [{name}]; is --url that of the follower cluster?"
-                )));
+                return Err(Error::illegal_argument(format!("this cluster leads {}; is --url that of the follower cluster?", named_group_as("the group", name))));
             }
             return Ok((Vec::new(), vec![group]));
         }

@@ -6,12 +6,10 @@ use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, failure_if};
 use crate::progress::{POLL_INTERVAL, Progress};
 use crate::words::{counted, parse_name, quoted};
-use serde::de::DeserializeOwned;
-use serde_json::Value;
 use std::process::ExitCode;
 use tandem_api::error::ErrorJson;
 use tandem_api::replication::{OperationJson, OperationState, OperationsJson, StepJson, StepName};
-use tandem_common::{Error, ErrorKind, Result};
+use tandem_common::{Error, Result};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Operations {
@@ -76,18 +74,6 @@ fn row(operation: &OperationJson) -> (Tone, Vec<String>) {
         operation.started_at.clone().unwrap_or_default(),
     ];
     (tone(operation.state), cells)
-}
-
-/// Calls a route that the release before lacks.
-pub(crate) async fn call_new<T: DeserializeOwned>(api: &Api, method: &str, path: &str, body: Option<&Value>) -> Result<T> {
-    api.request(method, path, body).await.map_err(|error| {
-        if error.status() != 405 && !error.is(ErrorKind::UnknownRoute) {
-            return error;
-        }
-        let reason =
-            format!("{} runs a release that is too old for this command; upgrade it, or use the tandem of that release", api.url());
-        Error::named("unsupported_operation_exception", 400, reason)
-    })
 }
 
 /// Polls an operation of the cluster `here` until it has ended, and tells what each step has achieved.

@@ -51,17 +51,17 @@ pub(crate) fn add_tables(page: &mut Page, overview: &Overview, rates: &[Option<f
         let name = format!("{}:{}", follower.follower_cluster, follower.follower_index);
         let lease = follower.first_lease().map(|lease| millis(lease.expires_in_millis)).unwrap_or_default();
         let mut cells = vec![index.to_owned(), name, grouped(follower.retained_operations), format_bytes(follower.retained_bytes), lease];
-        cells.extend(is_synchronous.then(|| follower.sync_word().unwrap_or_default().to_owned()));
+        if is_synchronous {
+            cells.push(follower.sync_word().unwrap_or_default().to_owned());
+        }
         (health::tone(health::remote_follower_health(follower)), cells)
     };
     let mut headings = vec!["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"];
-    headings.extend(is_synchronous.then_some("SYNCHRONOUS"));
+    if is_synchronous {
+        headings.push("SYNCHRONOUS");
+    }
     page.table(&headings, &overview.leases().map(row).collect::<Vec<_>>());
     promotions::add_two_leaders(page, &overview.two_leaders);
-    if !health::is_assessed(overview) {
-        page.gap();
-        page.line(health::NOT_ASSESSED);
-    }
 }
 
 /// What `--json` prints of an overview.

@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::client::unreadable;
 use tandem_api::protection::LossExtent;
-use tandem_api::replication::{GroupPromotionJson, PromotionJson, ReplicationState, SyncState};
+use tandem_api::replication::{GroupPromotionJson, PromotionJson, ReplicationState};
 use tandem_api::text::non_negative;
 use tandem_common::{Result, units};
 
@@ -117,8 +117,7 @@ impl Promote {
     fn plan(&self, followers: &[Follower], groups: &[Group], rules: &[Rule]) -> Plan {
         let has_votes = |group: &&Group| group.leadership().is_some_and(|lead| lead.record.mode == "automatic") && !self.accept_two_leaders;
         let voting: Vec<&str> = groups.iter().filter(has_votes).map(|group| group.name.as_str()).collect();
-        let doubted: Vec<&str> = groups.iter().filter(|group| voting_warning(group).is_some()).map(|group| group.name.as_str()).collect();
-        let mut plan = plan(followers, &voting, &doubted, self.drain_timeout);
+        let mut plan = plan(followers, &voting, self.drain_timeout);
         plan.steps.splice(..0, rules.iter().map(|rule| format!("Pause the auto-follow rule {}.", rule.name)));
         for group in groups {
             let name = &group.name;
@@ -176,16 +175,14 @@ async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<Pr
     progress::during("promoting", api.within(ANSWER_WAIT_MAX).request("POST", &path, Some(&body))).await
 }
 
-/// `voting` names the groups whose leader is fenced by their votes, and `doubted` those whose last contact proves nothing.
-fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout: Duration) -> Plan {
+/// `voting` names the groups whose leader is fenced by their votes.
+fn plan(followers: &[Follower], voting: &[&str], drain_timeout: Duration) -> Plan {
     let mut plan = Plan { fields: json!({"indices": follower::statuses(followers)}), ..Plan::default() };
     follower::add_table(&mut plan.subject, followers, &[]);
     plan.steps.extend(voting.iter().map(|name| format!("Get the votes for the group {name}, which ends the lease of its leader.")));
     let is_fenced = |follower: &&Follower| follower.group().is_some_and(|group| voting.contains(&group));
-    let was_in_sync = |follower: &&Follower| match &follower.own.protection {
-        Some(protection) => protection.data_loss.extent == LossExtent::None,
-        None => follower.sync_state() == Some(SyncState::Complete) && follower.group().is_none_or(|group| !doubted.contains(&group)),
-    };
+    let was_in_sync =
+        |follower: &&Follower| follower.own.protection.as_ref().is_some_and(|protection| protection.data_loss.extent == LossExtent::None);
     let those = |is_meant: fn(&Follower) -> bool| followers.iter().filter(|follower| is_meant(follower)).collect::<Vec<_>>();
     let named = |followers: &[&Follower]| listed(&followers.iter().map(|follower| follower.index.as_str()).collect::<Vec<_>>());
     let aliases = |followers: &[&Follower]| {

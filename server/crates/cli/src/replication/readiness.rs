@@ -85,9 +85,8 @@ fn add_findings(page: &mut Page, subject: &ReadinessSubject<'_>) {
     if let Some(stranded) = subject.describe_only_in_standby() {
         page.toned(Tone::Warning, &stranded);
     }
-    if let Some(group) = subject.group {
-        let loss = group.data_loss.as_ref().map_or("not assessed by release 0.11", |loss| &loss.description);
-        page.line(&format!("{name}: data loss if the leader were lost now: {loss}"));
+    if let Some(loss) = subject.group.and_then(|group| group.data_loss.as_ref()) {
+        page.line(&format!("{name}: data loss if the leader were lost now: {}", loss.description));
     }
 }
 

@@ -1,6 +1,5 @@
-//! `tandem dr drill` and `replication rehearse`: opens and ends the branch of a group, schedules that, and shows the reports.
+//! `tandem dr drill`: opens and ends the branch of a group, schedules that, and shows the reports.
 
-use super::operations::call_new;
 use super::{API, Group};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
@@ -18,51 +17,34 @@ use tandem_common::wording::group_label;
 /// How much longer than the timeout of a rehearsal its response may take.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(60);
 
-/// How a command names the group of a drill.
-pub(crate) trait GroupArgument: clap::Args + Sync {
-    fn name(&self) -> &str;
+#[derive(Debug, clap::Args)]
+pub(crate) struct GroupArgument {
+    /// The replication group, unless the drill is of a protected pair
+    #[arg(long, value_name = "NAME", value_parser = parse_name)]
+    group: Option<String>,
+}
+
+impl GroupArgument {
+    /// A pair has one group, which its owner need not name.
+    fn name(&self) -> &str {
+        self.group.as_deref().unwrap_or(PAIR_GROUP)
+    }
 
     /// Returns the words of the command that ends the drill.
-    fn end_command(&self) -> String;
-}
-
-#[derive(Debug, clap::Args)]
-pub(super) struct NamedGroup {
-    /// The group
-    #[arg(value_parser = parse_name)]
-    group: String,
-}
-
-impl GroupArgument for NamedGroup {
-    fn name(&self) -> &str {
-        &self.group
-    }
-
     fn end_command(&self) -> String {
-        format!("replication rehearse end {}", quoted(&self.group))
-    }
-}
-
-// A pair has one group, which its owner need not name.
-#[derive(Debug, clap::Args)]
-pub(crate) struct ThePair;
-
-impl GroupArgument for ThePair {
-    fn name(&self) -> &str {
-        PAIR_GROUP
-    }
-
-    fn end_command(&self) -> String {
-        "dr drill end".to_owned()
+        match &self.group {
+            Some(group) => format!("dr drill end --group {}", quoted(group)),
+            None => "dr drill end".to_owned(),
+        }
     }
 }
 
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum Rehearse<G: GroupArgument> {
+pub(crate) enum Rehearse {
     /// Starts a DR drill: opens a branch of the indices that this cluster follows
-    Start(Terms<G>),
+    Start(Terms),
     /// Deletes the branch, and shows the report
-    End(G),
+    End(GroupArgument),
     /// Lists the drills and the schedules
     List,
     /// Shows one report; exit code 3 if the drill has failed or found a problem
@@ -80,7 +62,7 @@ pub(crate) enum Rehearse<G: GroupArgument> {
     /// Opens a branch at regular times
     Schedule {
         #[command(flatten)]
-        terms: Terms<G>,
+        terms: Terms,
         /// When, such as '0 3 * * sun'
         #[arg(long, value_name = "EXPRESSION")]
         cron: String,
@@ -89,13 +71,13 @@ pub(crate) enum Rehearse<G: GroupArgument> {
         timezone: String,
     },
     /// Deletes the schedule
-    Unschedule(G),
+    Unschedule(GroupArgument),
 }
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Terms<G: GroupArgument> {
+pub(crate) struct Terms {
     #[command(flatten)]
-    group: G,
+    group: GroupArgument,
     /// What the names of the branch begin with
     #[arg(long, default_value = "rehearsal-")]
     prefix: String,
@@ -107,21 +89,21 @@ pub(crate) struct Terms<G: GroupArgument> {
     open_within: Duration,
 }
 
-impl<G: GroupArgument> Terms<G> {
+impl Terms {
     fn body(&self) -> Value {
         let time = |time: Duration| format!("{}ms", time.as_millis());
         Value::from_iter([("prefix", self.prefix.clone()), ("ttl", time(self.ttl)), ("timeout", time(self.open_within))])
     }
 }
 
-impl<G: GroupArgument> Rehearse<G> {
+impl Rehearse {
     pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let (report_path, schedule_path) =
             (|id: &str| format!("{API}/_rehearsals/{}", segment(id)), |group: &str| Group::path(group, "_rehearsal/_schedule"));
         match self {
             Rehearse::Start(terms) => {
                 let (patient, path) = (api.within(terms.open_within + RESPONSE_MARGIN), Group::path(terms.group.name(), "_rehearsal"));
-                let opened = call_new(&patient, "POST", &path, Some(&terms.body())).await?;
+                let opened = patient.request("POST", &path, Some(&terms.body())).await?;
                 let (mut page, end) = (report(&opened), api.command(&terms.group.end_command()));
                 page.gap();
                 page.line(&format!("Point the test application at the names that begin with {}. Afterwards: {end}", terms.prefix));
@@ -132,31 +114,31 @@ impl<G: GroupArgument> Rehearse<G> {
                 output.print(&opened, &page);
             }
             Rehearse::End(group) => {
-                let ended = call_new(api, "DELETE", &Group::path(group.name(), "_rehearsal"), None).await?;
+                let ended = api.request("DELETE", &Group::path(group.name(), "_rehearsal"), None).await?;
                 output.print(&ended, &report(&ended));
             }
             Rehearse::List => {
-                let all = call_new(api, "GET", &format!("{API}/_rehearsals"), None).await?;
+                let all = api.request("GET", &format!("{API}/_rehearsals"), None).await?;
                 output.print(&all, &overview(&all));
             }
             Rehearse::Report { id } => {
-                let one = call_new(api, "GET", &report_path(id), None).await?;
+                let one = api.request("GET", &report_path(id), None).await?;
                 output.print(&one, &report(&one));
                 return Ok(trouble_if(has_trouble(&one)));
             }
             Rehearse::Forget { id } => {
-                output.print_line(&call_new::<Value>(api, "DELETE", &report_path(id), None).await?, "The report is deleted.")
+                output.print_line(&api.call("DELETE", &report_path(id), None).await?, "The report is deleted.")
             }
             Rehearse::Schedule { terms, cron, timezone } => {
                 let mut body = terms.body();
                 body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
                 output.print_line(
-                    &call_new::<Value>(api, "PUT", &schedule_path(terms.group.name()), Some(&body)).await?,
+                    &api.call("PUT", &schedule_path(terms.group.name()), Some(&body)).await?,
                     "The schedule is set.",
                 );
             }
             Rehearse::Unschedule(group) => {
-                output.print_line(&call_new::<Value>(api, "DELETE", &schedule_path(group.name()), None).await?, "The schedule is deleted.");
+                output.print_line(&api.call("DELETE", &schedule_path(group.name()), None).await?, "The schedule is deleted.");
             }
         }
         Ok(ExitCode::SUCCESS)

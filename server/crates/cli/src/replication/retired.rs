@@ -1,76 +1,54 @@
-//! `tandem replication retired`: the indices that a group has put aside because its leader does not have them.
+//! `tandem dr undelete` for the indices that a group has put aside because its leader does not have them.
 
 use super::API;
+use super::deleted::Restore;
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, to_json};
 use crate::plan::{Consent, Plan};
-use crate::words::{counted, listed, parse_name};
-use std::process::ExitCode;
+use crate::words::{counted, listed};
 use tandem_api::replication::RetiredJson;
 use tandem_api::retired::{PurgeRetiredRequest, RestoreRetiredRequest, RestoredIndexJson, RetiredListJson};
 use tandem_common::units::format_bytes;
-use tandem_common::{Error, ErrorKind, Result};
+use tandem_common::{Error, Result};
 
-#[derive(Debug, clap::Subcommand)]
-pub(super) enum Retired {
-    /// Lists them, with the reason and the size
-    List,
-    /// Makes one a regular index again, with its aliases
-    Restore {
-        /// Its id, or the name that it had
-        #[arg(value_parser = parse_name, allow_hyphen_values = true)]
-        index: String,
-        /// The name that it gets; default: the one that it had
-        #[arg(long = "as", value_name = "NAME", value_parser = parse_name)]
-        name: Option<String>,
-        /// Leave its aliases out, as under another name
-        #[arg(long)]
-        without_aliases: bool,
-    },
-    /// Deletes one for good, or all that match a pattern
-    Purge {
-        /// An id, the name that an index had, or names with wildcards, separated by commas
-        #[arg(value_parser = parse_name, allow_hyphen_values = true)]
-        pattern: String,
-        #[command(flatten)]
-        consent: Consent,
-    },
+pub(super) async fn fetch(api: &Api) -> Result<Vec<RetiredJson>> {
+    let list: RetiredListJson = api.read(&format!("{API}/_retired")).await?;
+    Ok(list.retired)
 }
 
-impl Retired {
-    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let list: RetiredListJson = api.read(&format!("{API}/_retired")).await?;
-        let path = |one: &RetiredJson| format!("{API}/_retired/{}", segment(&one.id));
-        match self {
-            Retired::List if list.retired.is_empty() => output.print_line(&list, "No index is retired."),
-            Retired::List => output.print(&list, &table(&list.retired)),
-            Retired::Restore { index, name, without_aliases } => {
-                let request = RestoreRetiredRequest { index: name.clone(), include_aliases: without_aliases.then_some(false) };
-                let target = format!("{}/_restore", path(find(&list.retired, index)?));
-                let restored: RestoredIndexJson = api.request("POST", &target, Some(&to_json(&request))).await?;
-                output.print_line(&restored, &format!("{} is restored", restored.index));
-            }
-            Retired::Purge { pattern, consent } if pattern.contains(['*', ',']) => purge_matching(api, pattern, consent, output).await?,
-            Retired::Purge { pattern, consent } => {
-                let one = find(&list.retired, pattern)?;
-                if consent.is_given(&purge_plan(&RetiredListJson { retired: vec![one.clone()] }), output)? {
-                    output.print_line(&api.call("DELETE", &path(one), None).await?, &format!("the retired {} is purged", one.index));
-                }
-            }
-        }
-        Ok(ExitCode::SUCCESS)
+pub(super) async fn restore(api: &Api, all: &[RetiredJson], arguments: &Restore, output: Output) -> Result<()> {
+    let one = find(all, &arguments.id)?;
+    let request = RestoreRetiredRequest { index: arguments.name.clone(), include_aliases: arguments.without_aliases.then_some(false) };
+
+    let restored: RestoredIndexJson = api.request("POST", &format!("{}/_restore", path(one)), Some(&to_json(&request))).await?;
+    output.print_line(&restored, &format!("{} is restored", restored.index));
+    Ok(())
+}
+
+/// Purges the index with this id or former name, or those that match names with wildcards, separated by commas.
+pub(super) async fn purge(api: &Api, wanted: &str, consent: &Consent, output: Output) -> Result<()> {
+    if wanted.contains(['*', ',']) {
+        return purge_matching(api, wanted, consent, output).await;
     }
+
+    let all = fetch(api).await?;
+    let one = find(&all, wanted)?;
+    let plan = purge_plan(&RetiredListJson { retired: vec![one.clone()] });
+    if consent.is_given(&plan, output)? {
+        let response = api.call("DELETE", &path(one), None).await?;
+        output.print_line(&response, &format!("the retired {} is purged", one.index));
+    }
+    Ok(())
+}
+
+fn path(one: &RetiredJson) -> String {
+    format!("{API}/_retired/{}", segment(&one.id))
 }
 
 async fn purge_matching(api: &Api, pattern: &str, consent: &Consent, output: Output) -> Result<()> {
     let path = format!("{API}/_retired/_purge");
     let mut request = PurgeRetiredRequest { pattern: pattern.to_owned(), ids: None };
-    let matching: RetiredListJson = match api.request("POST", &format!("{path}?dry_run=true"), Some(&to_json(&request))).await {
-        Err(error) if error.is(ErrorKind::UnknownRoute) || error.status() == 405 => {
-            return Err(Error::illegal_argument(format!("{} is not Tandem 0.12 or newer; purge each index by its name", api.url())));
-        }
-        outcome => outcome?,
-    };
+    let matching: RetiredListJson = api.request("POST", &format!("{path}?dry_run=true"), Some(&to_json(&request))).await?;
     if matching.retired.is_empty() {
         output.print_line(&matching, "No retired index matches.");
     } else if consent.is_given(&purge_plan(&matching), output)? {

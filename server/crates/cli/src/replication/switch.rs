@@ -225,7 +225,10 @@ impl Part {
         let (Clusters { here, there }, planned, mut page) = (clusters, &self.planned, Page::default());
         let api = &here.api;
         let leader = &planned.peer.cluster_name;
-        if let Some(there) = there.as_ref().filter(|_| verb != "_rejoin" && planned.id.is_none()) {
+        if let Some(there) = there
+            && verb != "_rejoin"
+            && planned.id.is_none()
+        {
             let indices: Vec<&String> = planned.indices.iter().flatten().map(|pair| &pair.leader_index).chain(&planned.pattern).collect();
             let consent = json!({"cluster_uuid": here.uuid, "indices": indices});
             there.api.call("POST", &format!("{API}/_allow_switchover"), Some(&consent)).await?;
@@ -248,9 +251,9 @@ impl Part {
         };
         operations::require_done(&operation)?;
         let names = names(&operation, None);
-        let mut followers = match there.as_ref().filter(|_| verb != "_rejoin") {
-            Some(there) => Follower::all(&there.api).await?,
-            None => Vec::new(),
+        let mut followers = match there {
+            Some(there) if verb != "_rejoin" => Follower::all(&there.api).await?,
+            _ => Vec::new(),
         };
         let reversed: Vec<&str> = operation.indices.iter().flatten().map(|pair| pair.leader_index.as_str()).collect();
         followers.retain(|one| reversed.contains(&one.index.as_str()) || (self.group().is_some() && one.group() == self.group()));

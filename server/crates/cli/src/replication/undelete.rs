@@ -1,17 +1,14 @@
 //! `tandem dr undelete`: one view of what a cluster keeps, whether its leader has deleted it or a rejoin has retired it.
 
-use super::API;
-use super::deleted::{self, Deleted, Restore};
-use super::operations::call_new;
-use super::retired::{self, Retired};
+use super::deleted::{self, Restore};
+use super::retired;
 use crate::api::Api;
 use crate::output::{Output, Page, Tone};
 use crate::plan::Consent;
 use crate::words::{listed, parse_name};
 use serde::Serialize;
 use std::process::ExitCode;
-use tandem_api::replication::{DeletedJson, DeletedListJson, RetiredJson};
-use tandem_api::retired::RetiredListJson;
+use tandem_api::replication::{DeletedJson, RetiredJson};
 use tandem_common::{Error, Result};
 
 #[derive(Debug, clap::Args)]
@@ -49,26 +46,19 @@ struct Kept {
 impl Undelete {
     pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         match self.verb.as_ref().unwrap_or(&Verb::List) {
-            Verb::List => list(api, output).await,
-            Verb::Restore(restore) => Box::pin(restore_either(api, restore.clone(), output)).await,
-            Verb::Purge { id, retired, consent } => {
-                let (id, consent) = (id.clone(), consent.clone());
-                if *retired {
-                    Box::pin(Retired::Purge { pattern: id, consent }.run(api, output)).await
-                } else {
-                    Box::pin(Deleted::Purge { id, consent }.run(api, output)).await
-                }
-            }
+            Verb::List => list(api, output).await?,
+            Verb::Restore(restore) => Box::pin(restore_either(api, restore, output)).await?,
+            Verb::Purge { id, retired: true, consent } => Box::pin(retired::purge(api, id, consent, output)).await?,
+            Verb::Purge { id, retired: false, consent } => Box::pin(deleted::purge(api, id, consent, output)).await?,
         }
+        Ok(ExitCode::SUCCESS)
     }
 }
 
-async fn fetch(api: &Api) -> Result<(DeletedListJson, RetiredListJson)> {
-    Ok((call_new(api, "GET", &format!("{API}/_deleted"), None).await?, api.read(&format!("{API}/_retired")).await?))
-}
+async fn list(api: &Api, output: Output) -> Result<()> {
+    let deleted = deleted::fetch(api).await?;
+    let retired = retired::fetch(api).await?;
 
-async fn list(api: &Api, output: Output) -> Result<ExitCode> {
-    let (DeletedListJson { deleted }, RetiredListJson { retired }) = fetch(api).await?;
     let mut page = Page::default();
     if !deleted.is_empty() {
         page.toned(Tone::Heading, "Deleted");
@@ -84,17 +74,18 @@ async fn list(api: &Api, output: Output) -> Result<ExitCode> {
         page.line("Deleted documents come back from an archive: see `tandem archive deletions --help`.");
     }
     output.print(&Kept { deleted, retired }, &page);
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
-async fn restore_either(api: &Api, restore: Restore, output: Output) -> Result<ExitCode> {
-    let (DeletedListJson { deleted }, RetiredListJson { retired }) = fetch(api).await?;
+async fn restore_either(api: &Api, restore: &Restore, output: Output) -> Result<()> {
+    let all_deleted = deleted::fetch(api).await?;
+    let all_retired = retired::fetch(api).await?;
     let wanted = &restore.id;
-    let deleted: Vec<&String> = deleted.iter().filter(|one| one.id == *wanted || one.name == *wanted).map(|one| &one.id).collect();
-    let retired: Vec<&String> = retired.iter().filter(|one| one.id == *wanted || one.index == *wanted).map(|one| &one.id).collect();
+    let deleted: Vec<&String> = all_deleted.iter().filter(|one| one.id == *wanted || one.name == *wanted).map(|one| &one.id).collect();
+    let retired: Vec<&String> = all_retired.iter().filter(|one| one.id == *wanted || one.index == *wanted).map(|one| &one.id).collect();
 
     if retired.is_empty() {
-        return Deleted::Restore(restore).run(api, output).await;
+        return deleted::restore(api, &all_deleted, restore, output).await;
     }
     if !deleted.is_empty() {
         let ids = listed(&[deleted, retired].concat());
@@ -103,5 +94,5 @@ async fn restore_either(api: &Api, restore: Restore, output: Output) -> Result<E
     if restore.overwrite {
         return Err(Error::illegal_argument("--overwrite is for cluster metadata; an index is never replaced"));
     }
-    Retired::Restore { index: restore.id, name: restore.name, without_aliases: restore.without_aliases }.run(api, output).await
+    retired::restore(api, &all_retired, restore, output).await
 }

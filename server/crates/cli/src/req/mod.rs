@@ -94,7 +94,9 @@ impl Arguments {
         let Some(cost) = &self.confirm else { return Ok(()) };
         let step = format!("Send {} {} to {}.", self.method.to_ascii_uppercase(), self.path, target.api()?.url());
         let plan = Plan { steps: vec![step], warnings: vec![cost.clone()], ..Plan::default() };
-        Consent { dry_run: false, yes: self.yes }.is_given(&plan, output).map(drop)
+        let consent = Consent { dry_run: false, yes: self.yes };
+        consent.is_given(&plan, output)?;
+        Ok(())
     }
 }
 
@@ -122,7 +124,9 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     };
     let repeated = (arguments.needs_leader() && !target.is_explicit()).then(|| request.clone());
     let mut response = target.send(request, ANSWER_WAIT_MAX).await?;
-    if let Some(request) = repeated.filter(|_| is_blocked(&response)) {
+    if let Some(request) = repeated
+        && is_blocked(&response)
+    {
         target = leader::target_unless_named(&target).await?;
         // The leader's target names its context.
         if target.is_explicit() {
@@ -135,7 +139,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     if arguments.with_status {
         say(format!("{}\n", response.status).as_bytes());
     }
-    if let Some(name) = arguments.print_header.as_ref().filter(|_| succeeded) {
+    if succeeded && let Some(name) = &arguments.print_header {
         let value = response.header(name).ok_or_else(|| Error::illegal_argument(format!("the answer has no header [{name}]")))?;
         say(format!("{value}\n").as_bytes());
     } else if !arguments.quiet || !succeeded {

@@ -160,7 +160,7 @@ async fn status(api: &Api, names: [&Option<String>; 2], output: Output) -> Resul
     let (response, mut page) = (api.get(&format!("/_snapshot{names}/_status")).await?, Page::default());
     for snapshot in items(&response["snapshots"]) {
         let (state, (done, total)) = (text(&snapshot["state"]), copied(snapshot));
-        let rate = snapshot["stats"]["bytes_per_second"].as_f64().filter(|_| done < total);
+        let rate = if done < total { snapshot["stats"]["bytes_per_second"].as_f64() } else { None };
         let (repository, name, summary) =
             (text(&snapshot["repository"]), text(&snapshot["snapshot"]), progress::summary(Unit::Bytes, done, total, rate));
         page.gap();

@@ -4,7 +4,6 @@ mod batches;
 mod pages;
 
 use super::API;
-use super::operations::call_new;
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, failure_if, to_json, trouble_if};
 use crate::plan::{Consent, Plan};
@@ -101,7 +100,7 @@ struct Replay {
 
 impl Lost {
     pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let listing: LostListJson = call_new(api, "GET", &path_of(None), None).await?;
+        let listing: LostListJson = api.read(&path_of(None)).await?;
         let pending_of = |index: &str| listing.indices.iter().find(|one| one.index == index).map_or(0, |one| one.pending);
         match self.verb.as_ref().unwrap_or(&Verb::List) {
             Verb::List => Ok(finish(output, &listing, &listing.failures, pages::listing(api, &listing, was_lossless(api, &listing).await))),
@@ -190,9 +189,13 @@ impl Replay {
         let mut steps = vec![format!("Apply {} in the cluster that leads.", count(planned.written))];
         for (writes, step) in [(planned.present, "Settle what the leader has already"), (planned.discarded, "Discard what is in conflict")]
         {
-            steps.extend((writes > 0).then(|| format!("{step}: {}.", count(writes))));
+            if writes > 0 {
+                steps.push(format!("{step}: {}.", count(writes)));
+            }
         }
-        steps.extend((planned.conflicts > 0).then(|| format!("Leave {} in conflict.", count(planned.conflicts))));
+        if planned.conflicts > 0 {
+            steps.push(format!("Leave {} in conflict.", count(planned.conflicts)));
+        }
         let mut warnings = Vec::new();
         if self.conflicts == "overwrite" {
             warnings.push("Documents that have changed since are overwritten, and those versions are not kept.".to_owned());
