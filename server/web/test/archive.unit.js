@@ -54,8 +54,7 @@ test("an undo goes back to just before the deletion, and beside an index that st
 
 test("a start never drops the encryption silently, and names what is given up", () => {
   const values = { repository: "b", interval: "1s", retention: "1d", key: "", encrypt: "on" };
-  assert.deepEqual(startBodyOf(values, { state: "off", problems: [] }), { ...values, key: undefined, encrypt: true });
-  assert.throws(() => startBodyOf(values, { state: "off" }), /0\.12/);
+  assert.deepEqual(startBodyOf(values), { ...values, key: undefined, encrypt: true });
   const plan = { ...values, retention_millis: 1, key_id: "2", other_key_ids: [] };
   assert.deepEqual(startWarnings({ state: "off" }, plan), []);
   assert.equal(startWarnings({ state: "stopped", repository: "a", key_id: "1", retention_millis: 7 }, plan).length, 3);

@@ -142,7 +142,7 @@ browserTest("a pasted curl command is sent, and the server accepts what is copie
 
 browserTest("tabs and the history survive a reload, and a saved request outlives the browser's storage", async (page) => {
   const name = `a/b ${MARKUP}`;
-  await open(page, `console?${new URLSearchParams({ request: `GET ${INDEX}/_count` })}`);
+  await open(page, `devtools?${new URLSearchParams({ request: `GET ${INDEX}/_count` })}`);
   await shows(page, `GET ${INDEX}/_count`);
   await until("the link has been used up", () => page.url().endsWith("#/devtools"));
   await button(page, "Send").click();

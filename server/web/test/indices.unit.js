@@ -39,7 +39,7 @@ test("an index shows the assessment of its pair or of its follower", () => {
     ["it has a follower", evidence(), "Following"],
     ["one of two followers is lost", evidence({ leases: [{ ...LEASE, follower_cluster_uuid: "lost" }, LEASE] }), "Following"],
     ["it is paused", evidence({ status: { tandem: { protection: { state: "paused", health: "critical" } } } }), "Paused"],
-    ["the follower runs 0.11", evidence({ status: { tandem: {} } }), "Unknown"],
+    ["the follower gives no assessment", evidence({ status: { tandem: {} } }), "Unknown"],
     ["only a namesake of the follower answers", evidence({ uuid: "rebuilt" }), "Unknown"],
     ["the leases are refused", { ...evidence(), leases: undefined }, "Unknown"],
     ["nothing has answered", undefined, "Unknown"],

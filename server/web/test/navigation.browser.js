@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { browserTest, open } from "./harness.js";
 
 browserTest(
-  "all pages fit one row of 1,366 pixels, and Dev Tools has its old address too",
+  "all pages fit one row of 1,366 pixels, and a link opens a request in Dev Tools",
   async (/** @type {import("playwright-core").Page} */ page) => {
     await page.setViewportSize({ width: 1366, height: 768 });
-    await open(page, `console?${new URLSearchParams({ request: "GET /from-a-link" })}`);
+    await open(page, `devtools?${new URLSearchParams({ request: "GET /from-a-link" })}`);
     await page.locator(".cm-content").getByText("from-a-link").waitFor();
     assert.equal(await page.locator(".pages [aria-current]").innerText(), "Dev Tools");
     const boxes = await page.locator(".pages a").evaluateAll((links) => links.map((link) => link.getBoundingClientRect().toJSON()));

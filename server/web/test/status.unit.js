@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { failoverLabel, pairTone, roleLabel, toneFor } from "../src/status/labels.js";
-import { isSamePlan, readStatus, runOperation } from "../src/status/requests.js";
+import { isSamePlan, runOperation } from "../src/status/requests.js";
 
 /** @type {import("../src/status/types.js").PairOperation} */
 const PLAN = { state: "planned", summary: "", steps: [], warnings: [], must_accept: [], follow_up: [], to: "west" };
@@ -54,8 +54,4 @@ test("a new risk or loss needs new consent", () => {
   assert.equal(isSamePlan(PLAN, { ...PLAN, warnings: ["a disk is full"] }), false);
   assert.equal(isSamePlan(PLAN, { ...PLAN, must_accept: ["accept_data_loss"] }), false);
   assert.equal(isSamePlan(PLAN, { ...PLAN, data_loss: { extent: "unknown", description: "" } }), false);
-});
-
-test("the answer of release 0.11 is not taken for a status", async () => {
-  await assert.rejects(readStatus({ get: async () => ({ status: "REPLICATION NOT IN PROGRESS" }) }), /no assessment/);
 });

@@ -106,15 +106,9 @@ export function bodyOf({ at, indices, definitions, prefix, key, overwrite }, tim
  */
 export const placeOf = (millis, from, to) => Math.max(0, Math.min(100, ((millis - from) / Math.max(1, to - from)) * 100));
 
-/**
- * @param {Record<string, string>} values of the form that starts the archive
- * @param {Status} before
- */
-export function startBodyOf({ repository, interval, retention, key, encrypt }, before) {
-  const body = { repository, interval: interval.trim(), retention: retention.trim(), key: key.trim() || undefined };
-  if (before.problems) return { ...body, encrypt: Boolean(encrypt) };
-  if (encrypt) throw new Error("Encryption needs Tandem 0.12 or newer.");
-  return body;
+/** @param {Record<string, string>} values of the form that starts the archive */
+export function startBodyOf({ repository, interval, retention, key, encrypt }) {
+  return { repository, interval: interval.trim(), retention: retention.trim(), key: key.trim() || undefined, encrypt: Boolean(encrypt) };
 }
 
 /**

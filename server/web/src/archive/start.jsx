@@ -15,7 +15,7 @@ export function StartDialog({ cluster, before, repositories, onClose }) {
   const [planned, setPlanned] = useState(/** @type {{body: object, plan: StartPlan} | undefined} */ (undefined));
   /** @param {Record<string, string>} values */
   const prepare = async (values) => {
-    const body = startBodyOf(values, before);
+    const body = startBodyOf(values);
     const plan = await cluster.put(API, { ...body, dry_run: true }, { timeout: 0 });
     setPlanned({ body: { ...body, key: body.key ?? plan.key }, plan });
   };

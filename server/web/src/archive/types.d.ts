@@ -15,7 +15,6 @@ export type Status = {
   timeline?: string;
   behind_millis?: number;
   error?: string;
-  /** Absent in release 0.11. */
   problems?: Problem[];
   last_check?: Check;
 };

@@ -227,7 +227,6 @@ function Workspace({ cluster, params }) {
 
 export default {
   id: "devtools",
-  formerId: "console",
   title: "Dev Tools",
   fill: true,
   Page: (props) => <Workspace key={props.cluster.user} {...props} />,

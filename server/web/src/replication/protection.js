@@ -25,10 +25,7 @@ const ORDER = ["witness", "leader", "standby"];
 export async function planProtection(sites, choice) {
   const named = Object.entries(sites).filter(([, site]) => site);
   const introductions = await Promise.all(named.map(([, site]) => introductionOf(site)));
-  // Release 0.11 refuses fields that it does not know, so a new one is sent only when it is set.
   const mode = choice === "asynchronous" ? { asynchronous: true } : { without_standby: choice || undefined };
-  const outdated = named.find(([role], at) => role !== "witness" && introductions[at].asynchronous === undefined);
-  if (mode.asynchronous && outdated) throw new Error(`An asynchronous pair needs Tandem 0.12; upgrade ${outdated[1].name}.`);
   const request = { ...Object.fromEntries(named.map(([role], at) => [role, introductions[at]])), ...mode };
   const shares = await Promise.all(
     named.map(async ([, site], at) => ({
@@ -46,7 +43,7 @@ export async function planProtection(sites, choice) {
 function introductionOf(site) {
   return site.cluster.get(PATH).catch((error) => {
     const isUnknownRoute = [400, 405].includes(error.status) && !error.type;
-    throw new Error(isUnknownRoute ? `${site.name} is not Tandem 0.11 or newer; upgrade it.` : `${site.name}: ${error.message}`);
+    throw new Error(isUnknownRoute ? `${site.name} is not Tandem.` : `${site.name}: ${error.message}`);
   });
 }
 

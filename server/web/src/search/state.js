@@ -34,7 +34,7 @@ export function fromParams(params) {
     isText(filter?.field) && Object.hasOwn(OPERATORS, filter.op) && (filter.op === "exists" || isText(filter.value));
   return {
     ...Object.fromEntries(["index", "q", "sort", "time", "from", "to", "name"].map((name) => [name, text(name)])),
-    // Links and saved searches of release 0.11 name no language, and their queries are in Lucene's.
+    // A link or a saved search that names no language has a query in Lucene's, as the manual promises.
     language: Object.hasOwn(LANGUAGES, text("language")) ? params.language : text("q") ? "lucene" : "dql",
     filters: list(text("filters")).filter(isFilter),
     columns: [...new Set(list(text("columns")).filter(isText))],

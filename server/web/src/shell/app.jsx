@@ -1,6 +1,6 @@
 // The frame around all pages: navigation, the choice of a cluster, signing in, and the keys that work everywhere.
 //
-// A page is `{id, formerId, title, Page, keys, fill, showsAllClusters, hidesOldAnswers}`.
+// A page is `{id, title, Page, keys, fill, showsAllClusters, hidesOldAnswers}`.
 // `Page` gets the chosen `cluster`, the route's `params` and the `fleet`.
 
 import "./shell.css";
@@ -30,7 +30,7 @@ export function App({ fleet, sections }) {
   const onPairKnown = (answer) => setPaired((first) => first ?? answer);
   opening.current ??= openingOf(fleet);
   const start = isPaired === false ? opening.current : "status";
-  const page = pages.find((page) => page.id === id || page.formerId === id) ?? pages.find((page) => page.id === start) ?? UNDECIDED;
+  const page = pages.find((page) => page.id === id) ?? pages.find((page) => page.id === start) ?? UNDECIDED;
   const section = sections.find((section) => section.pages.includes(page));
   const cluster = page.showsAllClusters ? fleet.home : fleet.find(params.cluster);
   const clusters = fleet.clusters.toSorted((a, b) => a.title.localeCompare(b.title));

@@ -1,11 +1,11 @@
 // @ts-check
-// The colours and words for the server's assessment. What a server leaves out, as release 0.11 does, is shown as unknown.
+// The colours and words for the server's assessment. What a server leaves out is shown as unknown.
 
 import { dateTime } from "../lib/format.js";
 /** @import { Tone } from "../ui/index.js" */
 /** @import { DataLoss, IndexProtection, PairStatus } from "./types.js" */
 
-export const NO_ASSESSMENT = "The cluster gives no assessment. Releases before 0.12 have none.";
+export const NO_ASSESSMENT = "The cluster gives no assessment.";
 
 /** @type {Record<string, Tone>} */
 const TONES = {

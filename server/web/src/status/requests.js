@@ -2,7 +2,6 @@
 // The requests that read and operate a pair. Either cluster answers them.
 
 import { sleep } from "../lib/live.js";
-import { NO_ASSESSMENT } from "./labels.js";
 
 /** @import { Client } from "../replication/types.js" */
 /** @import { PairOperation, PairStatus } from "./types.js" */
@@ -21,11 +20,8 @@ const POLL_MILLIS = 300;
  * @param {AbortSignal} [signal]
  * @returns {Promise<PairStatus>}
  */
-export async function readStatus(cluster, signal) {
-  const status = await cluster.get(STATUS_PATH, { signal });
-  // Release 0.11 takes `_protection` for the name of an index, and answers 200.
-  if (!status.headline) throw new Error(NO_ASSESSMENT);
-  return status;
+export function readStatus(cluster, signal) {
+  return cluster.get(STATUS_PATH, { signal });
 }
 
 /**

@@ -22,7 +22,6 @@ export type LeaderChange = { at_millis: number; kind: string; leader: string; lo
 
 export type PairStatus = {
   state: "protected" | "degraded" | "unknown" | "unprotected" | "split_brain";
-  /** Release 0.12 omits it. */
   phase?: string;
   headline: string;
   answered_by: string;
