@@ -4,9 +4,12 @@ mod changes;
 mod confirmed;
 mod copies;
 mod guarded;
+mod handlers;
 mod lead;
 mod limits;
 mod pending;
+#[cfg(test)]
+mod tests;
 
 use crate::coordination::contacts::Contacts;
 use crate::coordination::lease::{self, Lease};
@@ -24,9 +27,8 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
-use tandem_common::{Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, feature_level, planted, retry};
+use tandem_common::{Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, planted, retry};
 use tandem_proto::cluster as wire;
-use tandem_state::command::{Command, NodeJoined};
 use tandem_state::settings::{check_cluster, decided_by_manager};
 use tandem_state::{ClusterState, DiscoveryNode};
 use tandem_tls::Tls;
@@ -464,111 +466,6 @@ impl ClusterService {
     }
 }
 
-/// Handlers for requests from other nodes.
-impl ClusterService {
-    /// Handles a discovery request: returns this node's identity and the cluster manager that it knows.
-    ///
-    /// # Errors
-    /// The caller's node description cannot be parsed.
-    #[tandem_common::boxed]
-    pub async fn answer_discover(&self, _context: &Context, request: wire::DiscoverRequest) -> Result<wire::DiscoverResponse> {
-        let caller = read_node(&request.node)?;
-        let original = self.running_original(&caller).await;
-        if caller.id != self.node.id && original.is_none() {
-            self.peers.note_address(caller.id.raft_id(), &caller.transport_address);
-        }
-        let manager = match self.manager_address() {
-            Ok(None) => self.node.transport_address.clone(),
-            Ok(Some(address)) => address,
-            Err(_) => String::new(),
-        };
-        Ok(wire::DiscoverResponse {
-            node: to_bytes(&*self.node)?,
-            initialized: self.was_detached() || self.raft.is_initialized().await?,
-            cluster_name: self.cluster_name.to_string(),
-            cluster_uuid: self.state().membership_id().into_owned(),
-            disk_fault: self.encoded_disk_fault(),
-            disk_delay_millis: u64::try_from(self.disks.delay().as_millis()).unwrap_or(u64::MAX),
-            manager_address: manager,
-            seed_nodes: self.contacts.seed_nodes(),
-            original: original.unwrap_or_default(),
-            confirmed: self.raft.confirmed_by(caller.id.raft_id()).map(|position| to_bytes(&position)).transpose()?.unwrap_or_default(),
-        })
-    }
-
-    /// Handles another node's join request.
-    ///
-    /// # Errors
-    /// This node is not the cluster manager; the caller belongs to another cluster, or is too old.
-    #[tandem_common::boxed]
-    pub async fn answer_join(&self, _context: &Context, request: wire::JoinRequest) -> Result<()> {
-        self.admit_node(request, false).await
-    }
-
-    /// Admits a node, which may be this one. `full_restart` means that no process of an earlier member is still running.
-    pub(crate) async fn admit_node(&self, request: wire::JoinRequest, full_restart: bool) -> Result<()> {
-        let node = read_node(&request.node)?;
-        if !self.is_manager() {
-            return Err(not_discovered());
-        }
-        let state = self.state();
-        if request.cluster_name != *self.cluster_name {
-            return Err(Error::IllegalState {
-                reason: format!("handshake failed: the node's cluster name [{}] is not [{}]", request.cluster_name, self.cluster_name),
-            });
-        }
-        if discovery::is_another_cluster(&request.cluster_uuid, &state.membership_id()) {
-            return Err(discovery::another_cluster(&request.cluster_uuid, &state.membership_id()));
-        }
-        discovery::refuse_too_old(&node)?;
-        state.check_feature_level(&node)?;
-        let _turn = self.membership_turn.lock().await;
-        self.peers.note_address(node.id.raft_id(), &node.transport_address);
-        self.raft.add_member(node.id.raft_id(), &node.transport_address).await?;
-        let cluster_uuid_if_new = tandem_common::ids::random_text_id();
-        let (incarnation, new_identity) = (self.new_incarnation().await?, self.origin.new_uuid.clone());
-        let joined =
-            NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart, incarnation, new_identity };
-        let context = Context::background(Action("internal:cluster/coordination/join"));
-        self.submit(&context, Command::NodeJoined(joined)).await.map(|_| ())
-    }
-
-    /// Handles a Raft message.
-    ///
-    /// # Errors
-    /// The message is for another node, or comes from another cluster or from one that is too old.
-    #[tandem_common::boxed]
-    pub async fn answer_raft(&self, _context: &Context, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
-        let mine = self.peers.cluster_uuid();
-        if request.target != self.node.id.raft_id() || discovery::is_another_cluster(&request.cluster_uuid, &mine) {
-            return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
-        }
-        self.check_may_attach(&request.cluster_uuid)?;
-        // A cluster that is still forming has neither a UUID nor a level.
-        if !request.cluster_uuid.is_empty() && request.feature_level < feature_level::OLDEST_PEER {
-            return Err(Error::IllegalState { reason: feature_level::too_old("the sender") });
-        }
-        if request.feature_level > self.node.feature_level {
-            return Err(Error::IllegalState { reason: format!("this node does not support feature level [{}]", request.feature_level) });
-        }
-        let kind = wire::RaftKind::try_from(request.kind).map_err(|_| Error::illegal_argument("an unknown message of Raft"))?;
-        let message = self.raft.answer(kind, &request.message, request.data.to_vec()).await?;
-        Ok(wire::RaftResponse { message: message.into() })
-    }
-
-    /// Handles a member's request for a node lease.
-    ///
-    /// # Errors
-    /// This node is not the cluster manager, or the caller is not a member.
-    #[tandem_common::boxed]
-    pub async fn answer_lease(&self, _context: &Context, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
-        lease::grant(self, request).await
-    }
-
-    /// The interval of fault detection heartbeats.
-    pub const HEARTBEAT_INTERVAL: Duration = fault_detection::HEARTBEAT_INTERVAL;
-}
-
 pub(crate) fn read_node(bytes: &[u8]) -> Result<DiscoveryNode> {
     serde_json::from_slice(bytes).map_err(|error| Error::illegal_argument(format!("the description of a node cannot be read: {error}")))
 }
@@ -586,171 +483,4 @@ fn no_manager_block() -> Error {
         leader: None,
     };
     Error::ClusterBlock { index: None, blocks: vec![block], status: 503 }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::path::Path;
-    use std::time::Duration;
-    use tandem_common::SessionId;
-    use tandem_common::env::net;
-    use tandem_state::FEATURE_LEVEL;
-    use tandem_state::command::UpdateClusterSettings;
-
-    fn config(folder: &Path) -> ClusterConfig {
-        let node = DiscoveryNode {
-            id: NodeId("n1".into()),
-            name: "one".into(),
-            session: SessionId::random(),
-            transport_address: "127.0.0.1:9300".into(),
-            http_address: "127.0.0.1:9200".into(),
-            roles: vec!["cluster_manager".into(), "data".into()],
-            attributes: Default::default(),
-            feature_level: FEATURE_LEVEL,
-        };
-        let discovery = DiscoveryConfig { alone: true, ..DiscoveryConfig::default() };
-        ClusterConfig { cluster_name: "c".into(), node, folder: folder.to_owned(), discovery, settings: Settings::new() }
-    }
-
-    fn set(key: &str, value: &str) -> Command {
-        let mut persistent = Settings::new();
-        persistent.set(key, value);
-        Command::UpdateClusterSettings(UpdateClusterSettings { persistent, transient: Settings::new() })
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_restart_keeps_every_committed_change() {
-        let folder = tempfile::tempdir().unwrap();
-        let tasks = Tasks::new();
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        let context = Context::background(Action("t"));
-        for n in 0..50 {
-            service.submit(&context, set("a.b", &n.to_string())).await.unwrap();
-        }
-        let uuid = service.state().cluster_uuid.clone();
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-
-        let tasks = Tasks::new();
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        assert_eq!(service.state().persistent.text("a.b"), Some("49"));
-        assert_eq!(service.state().cluster_uuid, uuid);
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_node_that_is_too_old_is_refused_with_the_way_out() {
-        let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        let (context, cluster_uuid) = (Context::background(Action("t")), service.state().cluster_uuid.clone());
-        let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 12, ..service.local_node().clone() };
-        let join = wire::JoinRequest { node: to_bytes(&old).unwrap(), ..service.join_request().unwrap() };
-        let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 12, ..Default::default() };
-        for refusal in [service.answer_join(&context, join).await.unwrap_err(), service.answer_raft(&context, append).await.unwrap_err()] {
-            assert!(refusal.to_string().contains("to 0.13 first"), "{refusal}");
-        }
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn an_old_stored_level_is_raised_before_a_node_is_a_member_even_if_another_stays_away() {
-        let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
-        let mut old = config(folder.path());
-        old.node.feature_level = 10;
-        let service = ClusterService::open(old.clone(), &tasks).await.unwrap();
-        // Fault detection waits long for a node that accepts connections, so this one stays in the stored state.
-        let silent = net::listen(([127, 0, 0, 1], 0).into()).await.unwrap();
-        let transport_address = silent.local_addr().unwrap().to_string();
-        let absent = DiscoveryNode { id: NodeId("n2".into()), transport_address, ..old.node.clone() };
-        for node in [old.node, absent] {
-            let (cluster_name, cluster_uuid_if_new) = ("c".to_owned(), "u".to_owned());
-            let joined = NodeJoined { node, cluster_name, cluster_uuid_if_new, full_restart: false, incarnation: None, new_identity: None };
-            service.submit(&Context::background(Action("t")), Command::NodeJoined(joined)).await.unwrap();
-        }
-        assert_eq!((service.state().feature_level, service.is_member()), (10, false));
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-        drop(silent);
-
-        let tasks = Tasks::new();
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        assert_eq!((service.state().feature_level, service.state().nodes.len()), (FEATURE_LEVEL, 1));
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_snapshot_replaces_the_log_entries_that_it_covers() {
-        let folder = tempfile::tempdir().unwrap();
-        let tasks = Tasks::new();
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        let context = Context::background(Action("t"));
-        for n in 0..1_300 {
-            service.submit(&context, set("a.b", &n.to_string())).await.unwrap();
-        }
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-        assert!(tandem_common::env::fs::exists(&folder.path().join("snapshot.json")));
-
-        let tasks = Tasks::new();
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        assert_eq!(service.state().persistent.text("a.b"), Some("1299"));
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn the_state_can_be_read_while_a_publication_waits_for_a_watcher() {
-        let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
-        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-        let (reader, states, (borrowed, is_borrowed)) = (service.clone(), service.watch(), tokio::sync::oneshot::channel());
-        let (read, has_read) = std::sync::mpsc::channel();
-        let watcher = tandem_common::blocking::run(move || {
-            let _held = states.borrow();
-            borrowed.send(()).unwrap();
-            Ok(has_read.recv_timeout(Duration::from_secs(20)).is_ok())
-        });
-        let reads = move || {
-            // Nothing shows that the publication has begun to wait, so the reads last far longer than a commit.
-            let end = clock::now() + Duration::from_secs(1);
-            while clock::now() < end {
-                drop(reader.state());
-            }
-            Ok(read.send(()).is_ok())
-        };
-        let others = async {
-            is_borrowed.await.unwrap();
-            let context = Context::background(Action("t"));
-            tokio::join!(biased; tandem_common::blocking::run(reads), service.submit(&context, set("a.b", "1"))).1
-        };
-        let (has_read, changed) = tokio::join!(watcher, others);
-        assert!(has_read.unwrap() && changed.is_ok());
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn the_managers_configuration_applies_unless_a_cluster_setting_overrides_it() {
-        const KEY: &str = "cluster.routing.allocation.enable";
-        let folder = tempfile::tempdir().unwrap();
-        let tasks = Tasks::new();
-        let mut config = config(folder.path());
-        config.settings.set(KEY, "primaries");
-        config.settings.set("path.data", "elsewhere");
-        let service = ClusterService::start(config.clone(), &tasks).await.unwrap();
-        let context = Context::with_timeout(tandem_common::Subject::Node, Action("t"), Duration::from_secs(30));
-        let is = |value: &'static str| move |state: &ClusterState| (state.effective_settings().text(KEY) == Some(value)).then_some(());
-        service.wait_for(&context, is("primaries")).await.unwrap();
-        assert_eq!(service.state().configured.iter().count(), 1);
-        service.submit(&context, set(KEY, "none")).await.unwrap();
-        service.wait_for(&context, is("none")).await.unwrap();
-        service.stop().await;
-        tasks.stop(Duration::from_secs(5)).await;
-
-        config.settings.set(KEY, "never");
-        assert!(matches!(ClusterService::open(config, &Tasks::new()).await, Err(Error::Settings { .. } | Error::IllegalArgument { .. })));
-    }
 }

@@ -19,7 +19,7 @@ use tandem_indices::ShardKey;
 use tandem_indices::history::digests;
 use tandem_indices::recovery::progress::RecoveryProgress;
 use tandem_shard::IndexShard;
-use tandem_shard::delta::{ALL_OPERATIONS, Digest, DigestMethod};
+use tandem_shard::delta::{ALL_OPERATIONS, Digest};
 use tokio::sync::Mutex;
 
 /// The name of the scratch folder.
@@ -124,7 +124,7 @@ async fn digest_at(services: &CcrServices, shard: &IndexShard, checkpoint: SeqNo
 }
 
 async fn digest_of(services: &CcrServices, searcher: ShardSearcher) -> Result<Digest> {
-    digests::of_range(&services.indices, searcher, ALL_OPERATIONS, DigestMethod::Murmur, &|_| {}).await
+    digests::of_range(&services.indices, searcher, ALL_OPERATIONS, &|_| {}).await
 }
 
 #[cfg(test)]

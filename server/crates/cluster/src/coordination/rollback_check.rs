@@ -4,7 +4,7 @@
 
 use super::discovery::{DiscoveryConfig, another_cluster, is_another_cluster, probe_all, refuse_old_cluster};
 use super::quorum::is_majority;
-use crate::raft::{LogPosition, Owed, not_discovered};
+use crate::raft::{LogPosition, MissingEntries, not_discovered};
 use crate::service::ClusterService;
 use futures::stream::StreamExt as _;
 use std::collections::BTreeSet;
@@ -24,8 +24,8 @@ const LAST_WAIT: Duration = Duration::from_millis(300);
 pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
     let (voters, _) = service.raft.members();
     // Entries that the node knows it has lost are no rollback.
-    let lost = service.raft.lost();
-    let (remembered, cluster_uuid) = (service.raft.remembered().max(lost), service.state().membership_id().into_owned());
+    let lost = service.raft.lost_log_end();
+    let (remembered, cluster_uuid) = (service.raft.log_end_at_start().max(lost), service.state().membership_id().into_owned());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let mut confirmed = None;
     let mut separated = None;
@@ -57,16 +57,16 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         // Ignore parse errors: another release may encode the position differently.
         confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&response.confirmed).ok());
     }
-    let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
-    if let Some(owed) = owed {
-        let forgotten = rollback_error(remembered, owed);
+    let missing = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
+    if let Some(missing) = missing {
+        let forgotten = rollback_error(remembered, missing);
         if !config.accept_old_metadata {
             return Err(forgotten);
         }
         log::warn!(%forgotten, "this node joins anyway, as configured");
     }
-    let owed = owed.or(lost).map(if config.accept_old_metadata { Owed::Admitted } else { Owed::Snapshot });
-    service.raft.take_part(!managed, owed).await;
+    let missing = missing.or(lost).map(if config.accept_old_metadata { MissingEntries::Admitted } else { MissingEntries::AwaitingSnapshot });
+    service.raft.take_part(!managed, missing).await;
     Ok(())
 }
 

@@ -84,7 +84,7 @@ async fn after_each_crash(mut replay: Replay, check: impl AsyncFn(&RaftNode, usi
         append(&node, 9, LAST + 2..=LAST + 2).await;
         node.stop().await;
         let node = open(&folder).await.unwrap_or_else(|error| panic!("{what}, then caught up: {error}"));
-        assert_eq!((node.remembered(), node.lost()), (Some(id(LAST + 2).into()), None), "{what}");
+        assert_eq!((node.log_end_at_start(), node.lost_log_end()), (Some(id(LAST + 2).into()), None), "{what}");
         node.stop().await;
     }
 }
@@ -123,9 +123,9 @@ async fn a_crash_at_any_file_operation_loses_nothing_that_was_acknowledged() {
     assert_eq!(disk.calls_of(Kind::Rename), 4, "three snapshots and a compaction");
 
     after_each_crash(disk.replay(), async |node, position, what| {
-        assert_eq!(node.lost(), None, "{what}");
+        assert_eq!(node.lost_log_end(), None, "{what}");
         if let Some((_, term, last)) = acknowledged.iter().rfind(|(from, ..)| *from <= position) {
-            assert!(term_of(node).await >= *term && node.remembered() >= Some(*last), "{what}");
+            assert!(term_of(node).await >= *term && node.log_end_at_start() >= Some(*last), "{what}");
         }
     })
     .await;
@@ -150,7 +150,7 @@ async fn a_log_that_was_purged_without_its_snapshot_keeps_its_vote_and_knows_its
         let (disk, folder) = recorded(purged_without_snapshot(written).await);
         open(&folder).await.unwrap().stop().await;
         after_each_crash(disk.replay(), async |node, _, what| {
-            assert_eq!((term_of(node).await, node.remembered(), node.lost()), (3, Some(id(kept).into()), Some(id(40).into())), "{what}");
+            assert_eq!((term_of(node).await, node.log_end_at_start(), node.lost_log_end()), (3, Some(id(kept).into()), Some(id(40).into())), "{what}");
         })
         .await;
     }
@@ -160,9 +160,9 @@ async fn a_log_that_was_purged_without_its_snapshot_keeps_its_vote_and_knows_its
 async fn a_node_that_waits_for_a_snapshot_votes_only_once_it_has_it() {
     let folder = purged_without_snapshot(22).await;
     let node = open(&folder).await.unwrap();
-    node.take_part(true, node.lost().map(Owed::Snapshot)).await;
+    node.take_part(true, node.lost_log_end().map(MissingEntries::AwaitingSnapshot)).await;
     let vote = serde_json::to_vec(&VoteRequest::new(Vote::new(5, 8), Some(id(LAST)))).unwrap();
-    assert!(node.answer(RaftKind::Vote, &vote, Vec::new()).await.is_err() && node.part.owes());
+    assert!(node.answer(RaftKind::Vote, &vote, Vec::new()).await.is_err() && node.participation.is_missing_entries());
     install(&node, 4, 40).await;
     node.raft.wait(LIMIT).applied_index_at_least(Some(40), "installed").await.unwrap();
     let heartbeat = AppendEntriesRequest::<TypeConfig> {
@@ -172,6 +172,6 @@ async fn a_node_that_waits_for_a_snapshot_votes_only_once_it_has_it() {
         leader_commit: None,
     };
     node.answer(RaftKind::Append, &serde_json::to_vec(&heartbeat).unwrap(), Vec::new()).await.unwrap();
-    assert!(node.answer(RaftKind::Vote, &vote, Vec::new()).await.is_ok() && !node.part.owes());
+    assert!(node.answer(RaftKind::Vote, &vote, Vec::new()).await.is_ok() && !node.participation.is_missing_entries());
     node.stop().await;
 }

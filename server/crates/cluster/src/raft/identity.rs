@@ -9,7 +9,7 @@ use tandem_common::{Result, checked_file, hash, ids};
 use tandem_state::ClusterState;
 use tandem_state::command::{Facts, take_identity};
 
-const FILE: &str = "identity";
+const IDENTITY_FILE: &str = "identity";
 
 /// What `node.new_identity` has done to a data folder.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -29,11 +29,11 @@ impl Identity {
     }
 
     pub(crate) fn read(folder: &Path) -> Result<Self> {
-        Ok(checked_file::read(&folder.join(FILE))?.unwrap_or_default())
+        Ok(checked_file::read(&folder.join(IDENTITY_FILE))?.unwrap_or_default())
     }
 
     pub(crate) fn write(&self, folder: &Path) -> Result<()> {
-        checked_file::write(&folder.join(FILE), self)
+        checked_file::write(&folder.join(IDENTITY_FILE), self)
     }
 
     /// Returns a state of the log as the rest of the node may see it.

@@ -1,9 +1,7 @@
 //! The raft log and the vote on disk.
 //!
-//! The log is one file of frames: magic, length, the file's durable offset when the frame was written, CRC, payload. A batch is
-//! acknowledged after one write and one `fdatasync`. On open, a bad frame at the end is an unacknowledged torn write and is discarded. A
-//! bad frame below the durable offset of a later frame is corruption. The node then refuses to start, because a node that has lost
-//! acknowledged entries or votes must not vote. The log holds only metadata and is small, so all entries are also kept in memory.
+//! The log is one file of [frames](super::log_frame). A batch is acknowledged after one write and one `fdatasync`.
+//! The log holds only metadata and is small, so all entries are also kept in memory.
 //!
 //! Zero-filled space for thousands of changes is preallocated after the end of the log. On a full disk, the cluster can therefore still
 //! elect a cluster manager and commit the changes that free space. If the preallocated space runs out too, writes wait.
@@ -13,12 +11,12 @@
 //! openraft purges the log while it still installs the snapshot that replaces it. A purge is therefore written only once the snapshot is
 //! durable, at the latest before the next entry.
 
+use super::log_frame::{Frame, encode, scan};
 use super::snapshot_file::SnapshotFile;
-use super::{LogPosition, TypeConfig, lost_entries, once_the_disk_works};
+use super::{LogPosition, TypeConfig, lost_entries, retry_until_disk_works};
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{Entry, LogId, LogIdOptionExt as _, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageError, StorageIOError, Vote};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -30,33 +28,17 @@ use tandem_common::sync_queue::SyncQueue;
 use tandem_common::{Error, Result, checked_file, log};
 use tokio::sync::RwLock;
 
-const MAGIC: u32 = 0x5441_4c47;
-const HEADER: usize = 20;
-/// A frame holds one entry. Entries are kept far below this before they are proposed.
-const FRAME_BYTES_MAX: usize = 64 << 20;
 /// A purge rewrites the log file if it is larger than this.
-const COMPACT_BYTES: u64 = 1 << 20;
+const COMPACT_ABOVE_BYTES: u64 = 1 << 20;
 /// The minimum space preallocated after the end of the log, if the disk has it.
-const ROOM_BYTES: u64 = 2 << 20;
-
-#[derive(Serialize, Deserialize)]
-enum Frame<'a> {
-    Entry(Cow<'a, Entry<TypeConfig>>),
-    Vote(Vote<u64>),
-    /// Entries from this index on are discarded.
-    Truncate(u64),
-    /// Entries up to and including this one are purged.
-    Purge(LogId<u64>),
-    /// Entries up to and including this one are committed.
-    Committed(LogId<u64>),
-}
+const PREALLOCATED_BYTES: u64 = 2 << 20;
 
 /// The raft log of this node. Clones share it.
 #[derive(Clone)]
 pub(super) struct LogStore {
     inner: Arc<Mutex<Inner>>,
     /// Held while `inner` is locked over I/O. Readers wait here, so that a stalled disk blocks no thread of the runtime.
-    turn: Arc<RwLock<()>>,
+    io_lock: Arc<RwLock<()>>,
     syncs: SyncQueue,
     lost: Option<LogPosition>,
 }
@@ -94,8 +76,11 @@ impl LogStore {
         } else {
             File::create_new(&path)?;
         }
+
         // A killed process may have replaced the log or the snapshot without syncing the folder.
         fs::sync_folder(folder)?;
+
+        // Replay the frames.
         let mut entries = BTreeMap::new();
         let (mut purged, mut purged_early, mut committed) = (None, None, None);
         // The older format keeps the last vote in a separate file.
@@ -108,13 +93,14 @@ impl LogStore {
             Frame::Truncate(from) => {
                 entries.split_off(&from);
             }
-            Frame::Purge(upto) if !snapshot.covers(upto) => purged_early = Some(upto),
-            Frame::Purge(upto) => {
-                entries = entries.split_off(&(upto.index + 1));
-                purged = Some(upto);
+            Frame::Purge(up_to) if !snapshot.covers(up_to) => purged_early = Some(up_to),
+            Frame::Purge(up_to) => {
+                entries = entries.split_off(&(up_to.index + 1));
+                purged = Some(up_to);
             }
-            Frame::Committed(upto) => committed = Some(upto),
+            Frame::Committed(up_to) => committed = Some(up_to),
         })?;
+
         let file = File::open(&path)?;
         if length < bytes.len() as u64 {
             log::warn!(file = %path.display(), offset = length, "truncated a torn tail of the raft log");
@@ -123,6 +109,7 @@ impl LogStore {
         }
         // A killed process may have left its last frames only in the page cache, and this process relies on them.
         file.sync_all()?;
+
         let mut inner = Inner {
             folder: folder.to_owned(),
             file,
@@ -138,77 +125,19 @@ impl LogStore {
             failed: false,
         };
         inner.reserve(length);
-        if let Some(upto) = purged_early {
-            inner.undo_purge(upto)?;
+
+        if let Some(up_to) = purged_early {
+            inner.undo_purge(up_to)?;
         }
+
+        // A snapshot may reach beyond the log, as after a crash while it was installed.
         if let Some(last) = inner.snapshot.last().filter(|last| inner.end().next_index() <= last.index) {
             inner.purge_in_memory(last);
         }
+
         let lost = lost_entries::beyond(folder, inner.end())?.map(LogPosition::from);
-        Ok(Self { inner: Arc::new(Mutex::new(inner)), turn: Arc::default(), syncs: SyncQueue::of(folder), lost })
+        Ok(Self { inner: Arc::new(Mutex::new(inner)), io_lock: Arc::default(), syncs: SyncQueue::of(folder), lost })
     }
-}
-
-/// Passes each frame to `take` and returns the length of the valid prefix.
-fn scan(bytes: &[u8], path: &Path, mut take: impl FnMut(Frame<'static>)) -> Result<u64> {
-    let mut at = 0;
-    while at < bytes.len() {
-        match read_frame(bytes, at) {
-            Some((payload, _)) => {
-                let frame = serde_json::from_slice(payload).map_err(|error| damaged(path, at, &error.to_string()))?;
-                at += HEADER + payload.len();
-                take(frame);
-            }
-            None if was_durable_beyond(bytes, at) => return Err(damaged(path, at, "a frame that was durable cannot be read")),
-            None => break,
-        }
-    }
-    Ok(at as u64)
-}
-
-fn damaged(path: &Path, offset: usize, what: &str) -> Error {
-    Error::Corrupt { reason: format!("[{}] is damaged at offset [{offset}]: {what}", path.display()) }
-}
-
-/// Whether a later valid frame shows that offset `at` was already durable.
-fn was_durable_beyond(bytes: &[u8], at: usize) -> bool {
-    (at + 1..bytes.len()).any(|later| read_frame(bytes, later).is_some_and(|(_, durable)| durable > at as u64))
-}
-
-fn read_frame(bytes: &[u8], at: usize) -> Option<(&[u8], u64)> {
-    let header = bytes.get(at..at + HEADER)?;
-    let word = |from: usize| Some(u32::from_le_bytes(header.get(from..from + 4)?.try_into().ok()?));
-    if word(0)? != MAGIC {
-        return None;
-    }
-    let length = word(4)? as usize;
-    let durable = u64::from_le_bytes(header.get(8..16)?.try_into().ok()?);
-    if length > FRAME_BYTES_MAX {
-        return None;
-    }
-    let payload = bytes.get(at + HEADER..at + HEADER + length)?;
-    (checksum(length, durable, payload) == word(16)?).then_some((payload, durable))
-}
-
-fn checksum(length: usize, durable: u64, payload: &[u8]) -> u32 {
-    let mut hasher = crc32fast::Hasher::new();
-    hasher.update(&(length as u64).to_le_bytes());
-    hasher.update(&durable.to_le_bytes());
-    hasher.update(payload);
-    hasher.finalize()
-}
-
-fn encode(frame: &Frame<'_>, durable: u64, into: &mut Vec<u8>) -> Result<()> {
-    let payload = serde_json::to_vec(frame).map_err(|error| Error::internal(format!("raft log: {error}")))?;
-    if payload.len() > FRAME_BYTES_MAX {
-        return Err(Error::internal("a change of the cluster state is too large for the raft log"));
-    }
-    into.extend_from_slice(&MAGIC.to_le_bytes());
-    into.extend_from_slice(&(payload.len() as u32).to_le_bytes());
-    into.extend_from_slice(&durable.to_le_bytes());
-    into.extend_from_slice(&checksum(payload.len(), durable, &payload).to_le_bytes());
-    into.extend_from_slice(&payload);
-    Ok(())
 }
 
 impl Inner {
@@ -216,10 +145,10 @@ impl Inner {
         self.entries.values().next_back().map(|entry| *entry.get_log_id()).or(self.purged)
     }
 
-    /// Preallocates the file to at least `length` plus [`ROOM_BYTES`]. Errors are ignored: the write itself reports a full disk.
+    /// Preallocates the file to at least `length` plus [`PREALLOCATED_BYTES`]. Errors are ignored: the write itself reports a full disk.
     fn reserve(&mut self, length: u64) {
-        if length + ROOM_BYTES > self.reserved {
-            let room = length + 2 * ROOM_BYTES;
+        if length + PREALLOCATED_BYTES > self.reserved {
+            let room = length + 2 * PREALLOCATED_BYTES;
             if self.file.allocate(room).is_ok() {
                 self.reserved = room;
             }
@@ -234,10 +163,12 @@ impl Inner {
         if self.failed {
             return Err(Error::Io { reason: "the raft log has failed".into() });
         }
+
         let mut bytes = Vec::new();
         for frame in frames {
             encode(frame, self.durable, &mut bytes)?;
         }
+
         let end = self.length + bytes.len() as u64;
         self.reserve(end);
         let written = self.file.write_all_at(&bytes, self.length).map_err(Error::from);
@@ -263,6 +194,7 @@ impl Inner {
         if self.is_purge_pending {
             return Err(Error::internal("an entry of the raft log cannot follow a snapshot that is not on disk"));
         }
+
         let frames: Vec<Frame<'_>> = entries.iter().map(|entry| Frame::Entry(Cow::Borrowed(entry))).collect();
         self.write(&frames)?;
         self.entries.extend(entries.iter().map(|entry| (entry.log_id.index, entry.clone())));
@@ -275,22 +207,24 @@ impl Inner {
         Ok(())
     }
 
-    fn purge(&mut self, upto: LogId<u64>) -> Result<()> {
-        self.purge_in_memory(upto);
+    fn purge(&mut self, up_to: LogId<u64>) -> Result<()> {
+        self.purge_in_memory(up_to);
         self.write_purge()
     }
 
-    fn purge_in_memory(&mut self, upto: LogId<u64>) {
-        self.entries = self.entries.split_off(&(upto.index + 1));
-        (self.purged, self.is_purge_pending) = (Some(upto), true);
+    fn purge_in_memory(&mut self, up_to: LogId<u64>) {
+        self.entries = self.entries.split_off(&(up_to.index + 1));
+        (self.purged, self.is_purge_pending) = (Some(up_to), true);
     }
 
     /// Writes a pending purge, if the snapshot that replaces the entries is durable.
     fn write_purge(&mut self) -> Result<()> {
-        let Some(upto) = self.purged.filter(|upto| self.is_purge_pending && self.snapshot.covers(*upto)) else { return Ok(()) };
-        self.write(&[Frame::Purge(upto)])?;
+        let Some(up_to) = self.purged.filter(|up_to| self.is_purge_pending && self.snapshot.covers(*up_to)) else { return Ok(()) };
+
+        self.write(&[Frame::Purge(up_to)])?;
         self.is_purge_pending = false;
-        if self.length > COMPACT_BYTES {
+
+        if self.length > COMPACT_ABOVE_BYTES {
             match self.compact() {
                 // The old file is still valid. The next purge retries the compaction.
                 Err(Error::DiskFull { .. }) => {}
@@ -300,9 +234,10 @@ impl Inner {
         Ok(())
     }
 
-    /// Repairs a log that was purged `upto` an entry that the snapshot does not cover. It keeps what still continues the snapshot.
-    fn undo_purge(&mut self, upto: LogId<u64>) -> Result<()> {
-        lost_entries::record(&self.folder, self.end().map_or(upto, |end| end.max(upto)))?;
+    /// Repairs a log that was purged `up_to` an entry that the snapshot does not cover. It keeps what still continues the snapshot.
+    fn undo_purge(&mut self, up_to: LogId<u64>) -> Result<()> {
+        lost_entries::record(&self.folder, self.end().map_or(up_to, |end| end.max(up_to)))?;
+
         let mut gap = self.snapshot.last().next_index();
         while self.entries.contains_key(&gap) {
             gap += 1;
@@ -325,10 +260,12 @@ impl Inner {
             let durable = bytes.len() as u64;
             encode(&frame, durable, &mut bytes)?;
         }
+
         let path = self.folder.join("log");
         let replaced = fs::write_durably(&path, &bytes).and_then(|()| File::open(&path)).map_err(Error::from);
         self.file = replaced.inspect_err(|error| self.failed |= !matches!(error, Error::DiskFull { .. }))?;
         self.failed = false;
+
         let length = bytes.len() as u64;
         (self.length, self.durable, self.reserved) = (length, length, length);
         self.reserve(length);
@@ -340,7 +277,7 @@ impl Inner {
         if !self.failed {
             return Ok(());
         }
-        if self.purged.is_some_and(|upto| !self.snapshot.covers(upto)) {
+        if self.purged.is_some_and(|up_to| !self.snapshot.covers(up_to)) {
             return Err(Error::Io { reason: "the raft log has failed, and waits for its snapshot to be written".into() });
         }
         self.compact()
@@ -375,7 +312,7 @@ impl LogStore {
 
     /// Whether a write is under way, during which openraft does nothing else.
     pub(super) fn is_writing(&self) -> bool {
-        self.turn.try_read().is_err()
+        self.io_lock.try_read().is_err()
     }
 
     /// Returns the entries from an index on.
@@ -396,8 +333,8 @@ impl LogStore {
     /// Runs `work` on the log through the sync queue, retrying while the disk is full or failing.
     async fn run<T: Send + 'static>(&self, work: impl Fn(&mut Inner) -> Result<T> + Send + Sync + 'static) -> Result<T> {
         let work = Arc::new(move |inner: &mut Inner| inner.repair().and_then(|()| work(inner)));
-        let _turn = self.turn.write().await;
-        once_the_disk_works("the raft log", || {
+        let _io_guard = self.io_lock.write().await;
+        retry_until_disk_works("the raft log", || {
             let (inner, work) = (Arc::clone(&self.inner), Arc::clone(&work));
             self.syncs.run_ahead(move || work(&mut inner.lock()))
         })
@@ -425,7 +362,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
-        let _turn = self.turn.read().await;
+        let _io_guard = self.io_lock.read().await;
         Ok(self.inner.lock().entries.range(range).map(|(_, entry)| entry.clone()).collect())
     }
 }
@@ -454,12 +391,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     /// Not synced: after a power failure, the commit index may lag until a leader updates it.
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
         let inner = Arc::clone(&self.inner);
-        let _turn = self.turn.write().await;
+        let _io_guard = self.io_lock.write().await;
         let saved = self.syncs.run_ahead(move || {
             let mut inner = inner.lock();
             inner.committed = committed;
             committed.map_or(Ok(()), |committed| inner.append_frames(&[Frame::Committed(committed)]))
         });
+
         match saved.await {
             // The next commit frame supersedes this one, and the next entry repairs the file.
             Ok(()) | Err(Error::DiskFull { .. } | Error::Io { .. }) => Ok(()),
@@ -618,14 +556,14 @@ mod tests {
             fs::file_len(&path).unwrap() - inner.length
         };
         written(folder.path());
-        assert!(reserved() >= ROOM_BYTES);
+        assert!(reserved() >= PREALLOCATED_BYTES);
         let store = open(folder.path()).unwrap();
         let mut inner = store.inner.lock();
         let vote = Vote::new(2, 7);
         inner.save_vote(vote).unwrap();
         inner.compact().unwrap();
         drop(inner);
-        assert!(reserved() >= ROOM_BYTES, "after it was written anew");
+        assert!(reserved() >= PREALLOCATED_BYTES, "after it was written anew");
         assert_eq!(open(folder.path()).unwrap().inner.lock().vote, Some(vote));
     }
 

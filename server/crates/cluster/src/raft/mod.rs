@@ -10,6 +10,7 @@
 #[cfg(test)]
 mod crash_tests;
 mod identity;
+mod log_frame;
 mod log_store;
 mod lost_entries;
 mod network;
@@ -45,7 +46,7 @@ use trial::{Trials, Tried};
 
 pub(crate) use identity::Identity;
 pub(crate) use pacing::SLOW_WRITE;
-pub(crate) use participation::{LogPosition, Owed};
+pub(crate) use participation::{LogPosition, MissingEntries};
 
 /// A submitted command. The id makes retries idempotent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -84,38 +85,44 @@ openraft::declare_raft_types!(
     pub(crate) TypeConfig: D = Batch, R = BatchOutcome, AsyncRuntime = runtime::SeamRuntime,
 );
 
-/// The Raft heartbeat interval, in milliseconds.
-const HEARTBEAT: u64 = 100;
-/// The minimum election timeout, in milliseconds. Voters also reject other candidates for this long after a heartbeat.
-const ELECTION_MIN: u64 = 400;
-const ELECTION_MAX: u64 = 600;
+/// How often the Raft leader sends a heartbeat.
+const HEARTBEAT_INTERVAL_MILLIS: u64 = 100;
+/// The minimum election timeout. Voters also reject other candidates for this long after a heartbeat.
+const ELECTION_TIMEOUT_MIN_MILLIS: u64 = 400;
+/// The maximum election timeout.
+const ELECTION_TIMEOUT_MAX_MILLIS: u64 = 600;
+/// How many entries stay in the log behind a snapshot, so that a node that lags a little needs no snapshot.
+const ENTRIES_KEPT_BEHIND_SNAPSHOT: u64 = 100;
+
 /// The timeout for a small message.
-const CALL_LIMIT: Duration = Duration::from_secs(1);
+const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 /// The timeout for a vote, which the voter has to write first.
-const VOTE_TIMEOUT: Duration = pacing::WRITE_MAX;
+const VOTE_TIMEOUT: Duration = pacing::WRITE_DURATION_MAX;
 /// The timeout for a snapshot chunk. The response to the last chunk waits until the snapshot is installed.
-const SNAPSHOT_CHUNK_LIMIT: Duration = Duration::from_secs(60);
+const SNAPSHOT_CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The retry interval while the disk is full or failing.
-const DISK_RETRY: Duration = Duration::from_millis(250);
+const DISK_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// The shutdown timeout. Raft does not stop while it waits for disk space.
-const STOP_LIMIT: Duration = Duration::from_secs(2);
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Retries `attempt` while the disk is full or failing. Giving up would end the process, whose data may still be readable.
-async fn once_the_disk_works<T, A: Future<Output = Result<T>>>(what: &str, attempt: impl FnMut() -> A) -> Result<T> {
-    let mut told = false;
-    let is_of_disk = |error: &Error| {
+async fn retry_until_disk_works<T, A: Future<Output = Result<T>>>(what: &str, attempt: impl FnMut() -> A) -> Result<T> {
+    let mut has_logged = false;
+    let is_disk_error = |error: &Error| {
         let (reason, awaited) = match error {
             Error::DiskFull { reason } => (reason, "space on the disk"),
             Error::Io { reason } => (reason, "the disk to work again"),
             _ => return false,
         };
-        if !std::mem::replace(&mut told, true) {
+        if !has_logged {
+            has_logged = true;
             log::error!(what, reason, "waiting for {awaited}");
         }
         true
     };
-    retry(Backoff::constant(DISK_RETRY), attempt, is_of_disk).await
+
+    retry(Backoff::constant(DISK_RETRY_INTERVAL), attempt, is_disk_error).await
 }
 
 /// This node's Raft instance.
@@ -125,16 +132,16 @@ pub(crate) struct RaftNode {
     log: LogStore,
     state: watch::Receiver<Arc<ClusterState>>,
     confirmed: watch::Receiver<Confirmed>,
-    part: Arc<Participation>,
+    participation: Arc<Participation>,
     latest: Arc<RwLock<Arc<ClusterState>>>,
     trials: Arc<Trials>,
     /// Where the log of this node ended when it started.
-    remembered: Option<LogPosition>,
+    log_end_at_start: Option<LogPosition>,
     /// How far the log had reached before that, if it was purged for a snapshot that is missing.
-    lost: Option<LogPosition>,
+    lost_log_end: Option<LogPosition>,
     /// Whether this node was the Raft leader when it last stopped.
-    led: bool,
-    me: u64,
+    was_leader_before_restart: bool,
+    own_id: u64,
     /// Tells this process from every other, also from one that was started on a copy of its data.
     proposer: u64,
 }
@@ -159,30 +166,51 @@ impl RaftNode {
             Ok((LogStore::open(&folder, machine.snapshot_file())?, machine))
         })
         .await?;
+
         let config = Config {
             cluster_name: "tandem".into(),
-            heartbeat_interval: HEARTBEAT,
-            election_timeout_min: ELECTION_MIN,
-            election_timeout_max: ELECTION_MAX,
+            heartbeat_interval: HEARTBEAT_INTERVAL_MILLIS,
+            election_timeout_min: ELECTION_TIMEOUT_MIN_MILLIS,
+            election_timeout_max: ELECTION_TIMEOUT_MAX_MILLIS,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(u64::from(snapshot_entries)),
-            max_in_snapshot_log_to_keep: 100,
+            max_in_snapshot_log_to_keep: ENTRIES_KEPT_BEHIND_SNAPSHOT,
             snapshot_max_chunk_size: network::MESSAGE_BYTES as u64,
-            install_snapshot_timeout: SNAPSHOT_CHUNK_LIMIT.as_secs() * 1_000,
+            install_snapshot_timeout: SNAPSHOT_CHUNK_TIMEOUT.as_secs() * 1_000,
+            // No election until the rollback check has passed: see `update_election_timer`.
             enable_elect: false,
             ..Config::default()
         };
         let config = Arc::new(config.validate().map_err(|error| Error::internal(format!("raft configuration: {error}")))?);
-        let me = node.raft_id();
-        let (led, remembered, lost) = (log.step_down(me), log.end().max(machine.end()), log.lost());
-        if let Some(lost) = lost {
+
+        let own_id = node.raft_id();
+        let was_leader_before_restart = log.step_down(own_id);
+        let log_end_at_start = log.end().max(machine.end());
+        let lost_log_end = log.lost();
+        if let Some(lost) = lost_log_end {
             log::warn!(%lost, "the raft log was purged for a snapshot that is missing; this node waits for a cluster manager to send one");
         }
-        let part = Arc::new(Participation::silent());
-        let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
+
+        let participation = Arc::new(Participation::silent());
+        let network = network::Network { peers, participation: Arc::clone(&participation), state: state.clone() };
         let trials = Arc::new(Trials::new(machine.publish_applied.subscribe()));
         let latest = Arc::clone(&machine.latest);
-        let raft = Raft::new(me, config, network, log.clone(), machine).await.map_err(fatal)?;
-        let raft = Self { raft, log, state, latest, confirmed, part, trials, remembered, lost, led, me, proposer: rng::next_u64() };
+        let raft = Raft::new(own_id, config, network, log.clone(), machine).await.map_err(fatal)?;
+        let raft = Self {
+            raft,
+            log,
+            state,
+            latest,
+            confirmed,
+            participation,
+            trials,
+            log_end_at_start,
+            lost_log_end,
+            was_leader_before_restart,
+            own_id,
+            proposer: rng::next_u64(),
+        };
+
+        // A node without Raft state has acknowledged nothing, so it needs no rollback check.
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -190,26 +218,26 @@ impl RaftNode {
     }
 
     /// Where the log of this node ended when it started.
-    pub(crate) fn remembered(&self) -> Option<LogPosition> {
-        self.remembered
+    pub(crate) fn log_end_at_start(&self) -> Option<LogPosition> {
+        self.log_end_at_start
     }
 
     /// How far the log had reached before this node started, if it was purged for a snapshot that is missing.
-    pub(crate) fn lost(&self) -> Option<LogPosition> {
-        self.lost
+    pub(crate) fn lost_log_end(&self) -> Option<LogPosition> {
+        self.lost_log_end
     }
 
     /// Whether this node takes part in Raft.
     pub(crate) fn takes_part(&self) -> bool {
-        self.part.is_taken()
+        self.participation.is_active()
     }
 
     /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before its restart, it stands for election at
-    /// once. `owed` is a position that the node acknowledged but no longer has in its log.
-    pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<Owed>) {
-        self.part.take(owed);
+    /// once. `missing` names entries that the node acknowledged but no longer has in its log.
+    pub(crate) async fn take_part(&self, leaderless: bool, missing: Option<MissingEntries>) {
+        self.participation.activate(missing);
         self.update_election_timer();
-        if leaderless && self.led {
+        if leaderless && self.was_leader_before_restart {
             self.elect().await;
         }
     }
@@ -250,7 +278,7 @@ impl RaftNode {
     pub(crate) fn is_manager(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
-        metrics.state == ServerState::Leader && !self.has_lost_quorum(&metrics) && !self.part.is_withdrawn()
+        metrics.state == ServerState::Leader && !self.has_lost_quorum(&metrics) && !self.participation.is_withdrawn()
     }
 
     /// Returns the current term if this node is the leader but has no recent acknowledgement from a quorum.
@@ -263,50 +291,54 @@ impl RaftNode {
 
     /// Stops sending heartbeats and entries as the leader of `term`. `None` unmutes.
     pub(crate) fn mute(&self, term: Option<u64>) {
-        self.part.mute(term);
+        self.participation.mute(term);
     }
 
     /// Stops leading and standing for election for good, so that the other voters elect one of them.
     pub(crate) fn resign(&self) {
-        self.part.resign();
+        self.participation.resign();
         self.update_election_timer();
     }
 
     /// As [`Self::resign`], until it is called with `false`.
     pub(crate) fn set_withdrawn(&self, is_withdrawn: bool) {
-        self.part.set_withdrawn(is_withdrawn);
+        self.participation.set_withdrawn(is_withdrawn);
         self.update_election_timer();
     }
 
     /// Sets how long a write to the log takes here or in a quorum, and stands for election if the [stretched timeout](pacing) is over.
     pub(crate) async fn pace_elections(&self, write: Duration) {
-        self.part.pacing.lock().set_write_duration(write);
+        self.participation.pacing.lock().set_write_duration(write);
         self.update_election_timer();
+
+        // A leader receives no heartbeats, and must not time out on itself.
         if self.leader().is_some_and(|leader| leader.is_me) {
-            self.part.pacing.lock().note_heartbeat();
+            self.participation.pacing.lock().note_heartbeat();
         }
-        if self.part.pacing.lock().has_expired() && !self.log.is_writing() {
+
+        // During a write openraft handles no messages, so silence then says nothing about the leader.
+        if self.participation.pacing.lock().has_expired() && !self.log.is_writing() {
             self.elect().await;
         }
     }
 
     /// How much longer calls may take because of slow disks.
     pub(crate) fn slow_disk_allowance(&self) -> Duration {
-        self.part.pacing.lock().allowance()
+        self.participation.pacing.lock().allowance()
     }
 
     fn update_election_timer(&self) {
-        self.raft.runtime_config().elect(self.part.may_stand() && !self.part.pacing.lock().is_slow());
+        self.raft.runtime_config().elect(self.participation.may_stand_for_election() && !self.participation.pacing.lock().is_slow());
     }
 
     fn has_lost_quorum(&self, metrics: &openraft::RaftMetrics<u64, BasicNode>) -> bool {
-        metrics.millis_since_quorum_ack.is_some_and(|millis| Duration::from_millis(millis) > self.part.pacing.lock().quorum_timeout())
+        metrics.millis_since_quorum_ack.is_some_and(|millis| Duration::from_millis(millis) > self.participation.pacing.lock().quorum_timeout())
     }
 
     /// The raft leader, if one is known.
     pub(crate) fn leader(&self) -> Option<Leader> {
         let id = self.raft.metrics().borrow().current_leader?;
-        Some(Leader { id, is_me: id == self.me })
+        Some(Leader { id, is_me: id == self.own_id })
     }
 
     /// Returns a channel that signals possible changes of leader or membership.
@@ -331,7 +363,7 @@ impl RaftNode {
     /// Returns the term and candidate of this node's last vote, unless it voted for itself.
     pub(crate) fn voted_for_another(&self) -> Option<(u64, u64)> {
         let vote = self.raft.metrics().borrow().vote;
-        vote.leader_id.voted_for().filter(|node| *node != self.me).map(|node| (vote.leader_id.term, node))
+        vote.leader_id.voted_for().filter(|node| *node != self.own_id).map(|node| (vote.leader_id.term, node))
     }
 
     /// Returns the current Raft term.
@@ -344,31 +376,37 @@ impl RaftNode {
         let (_, known) = self.members();
         match known.get(&id) {
             Some(old) if old == address => Ok(()),
-            Some(_) => self.change(ChangeMembers::SetNodes(BTreeMap::from([(id, BasicNode::new(address))]))).await,
-            None => self.raft.add_learner(id, BasicNode::new(address), false).await.map(|_| ()).map_err(|error| refused(&error)),
+            Some(_) => self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(id, BasicNode::new(address))]))).await,
+            None => {
+                let learner = BasicNode::new(address);
+                self.raft.add_learner(id, learner, false).await.map_err(|error| refused(&error))?;
+                Ok(())
+            }
         }
     }
 
     /// Replaces the voters. Former voters become learners.
     pub(crate) async fn set_voters(&self, voters: BTreeSet<u64>) -> Result<()> {
-        self.change(ChangeMembers::ReplaceAllVoters(voters)).await
+        self.change_membership(ChangeMembers::ReplaceAllVoters(voters)).await
     }
 
     /// Removes a learner.
     pub(crate) async fn remove_member(&self, id: u64) -> Result<()> {
-        self.change(ChangeMembers::RemoveNodes(BTreeSet::from([id]))).await
+        self.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([id]))).await
     }
 
-    async fn change(&self, change: ChangeMembers<u64, BasicNode>) -> Result<()> {
-        self.raft.change_membership(change, true).await.map(|_| ()).map_err(|error| refused(&error))
+    async fn change_membership(&self, change: ChangeMembers<u64, BasicNode>) -> Result<()> {
+        self.raft.change_membership(change, true).await.map_err(|error| refused(&error))?;
+        Ok(())
     }
 
     /// Stands for election now, unless this node still lacks entries that it acknowledged.
     pub(crate) async fn elect(&self) {
-        if self.part.owes() || self.part.has_resigned() || self.part.pacing.lock().is_election_running() {
+        if self.participation.is_missing_entries() || self.participation.has_resigned() || self.participation.pacing.lock().is_election_running() {
             return;
         }
-        self.part.pacing.lock().note_election();
+
+        self.participation.pacing.lock().note_election();
         if let Err(error) = self.raft.trigger().elect().await {
             log::debug!(%error, "an election was not begun");
         }
@@ -379,19 +417,25 @@ impl RaftNode {
         if !self.is_manager() {
             return Err(not_discovered());
         }
-        self.raft.ensure_linearizable().await.map(|_| ()).map_err(|error| {
+
+        if let Err(error) = self.raft.ensure_linearizable().await {
             log::debug!(%error, "not the cluster manager");
-            not_discovered()
-        })
+            return Err(not_discovered());
+        }
+        Ok(())
     }
 
     /// Commits a batch and returns one outcome per submission, in order. A command that fails its [trial] stays out of the log.
     pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
-        let (confirmed, proposer) = (self.confirmed_now(), Some(self.proposer));
-        let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed, proposer };
+        let confirmed = self.confirmed_now();
+        let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed, proposer: Some(self.proposer) };
+
+        // While `expected` lives, later batches are tried on top of this one.
         let Tried { batch, refusals, expected } = self.trials.run(batch).await?;
         let written = if batch.submissions.is_empty() { BatchOutcome::default() } else { self.write(batch).await? };
         drop(expected);
+
+        // The log has outcomes only for the commands that were not refused. Restore the original order.
         let mut applied = written.outcomes.into_iter();
         let outcomes = refusals.into_iter().filter_map(|refusal| refusal.map(Err).or_else(|| applied.next())).collect();
         Ok(BatchOutcome { outcomes, version: written.version })
@@ -417,13 +461,16 @@ impl RaftNode {
 
     /// Handles a Raft message from another node, once this node takes part.
     pub(crate) async fn answer(&self, kind: RaftKind, message: &[u8], data: Vec<u8>) -> Result<Vec<u8>> {
-        self.part.taken().await?;
-        let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
+        self.participation.wait_until_active().await?;
+
+        // Any message but a request for votes shows that a leader is alive.
         if kind == RaftKind::Vote {
-            self.part.pacing.lock().note_election();
+            self.participation.pacing.lock().note_election();
         } else {
-            self.part.pacing.lock().note_heartbeat();
+            self.participation.pacing.lock().note_heartbeat();
         }
+
+        let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
         let response = match kind {
             RaftKind::Unspecified => return Err(Error::illegal_argument("an unknown message of Raft")),
             RaftKind::Append => {
@@ -431,7 +478,7 @@ impl RaftNode {
             }
             RaftKind::Vote => {
                 let request: VoteRequest<u64> = serde_json::from_slice(message).map_err(broken)?;
-                if !self.part.may_vote_for(request.last_log_id.map(LogPosition::from)) {
+                if !self.participation.may_vote_for(request.last_log_id.map(LogPosition::from)) {
                     return Err(not_discovered());
                 }
                 serde_json::to_vec(&self.raft.vote(request).await)
@@ -441,8 +488,11 @@ impl RaftNode {
                 request.data = data;
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)
             }
-        };
-        if self.part.settle(self.raft.metrics().borrow().last_applied.map(LogPosition::from)) {
+            };
+
+        // The message may have brought the entries that this node was missing.
+        let last_applied = self.raft.metrics().borrow().last_applied.map(LogPosition::from);
+        if self.participation.note_log_end(last_applied) {
             self.update_election_timer();
         }
         response.map_err(broken)
@@ -462,6 +512,7 @@ impl RaftNode {
                 std::future::pending::<()>().await;
             }
         };
+
         Error::Io { reason: format!("the metadata of the cluster cannot be written any more: {reason}") }
     }
 
@@ -469,9 +520,11 @@ impl RaftNode {
     pub(crate) async fn replace_log_by_snapshot(&self) {
         let mut metrics = self.raft.metrics();
         let version = self.state.borrow().version;
+
         // The metrics may lag behind the applied state. Every version takes at least one entry.
         let is_applied = |metrics: &openraft::RaftMetrics<u64, BasicNode>| metrics.last_applied.map(|id| id.index) >= Some(version);
         let Some(applied) = metrics.wait_for(is_applied).await.ok().and_then(|metrics| metrics.last_applied) else { return };
+
         if self.raft.trigger().snapshot().await.is_ok() && metrics.wait_for(|metrics| metrics.snapshot >= Some(applied)).await.is_ok() {
             // This fails only if Raft has stopped.
             let _ = self.raft.trigger().purge_log(applied.index).await;
@@ -480,7 +533,7 @@ impl RaftNode {
 
     /// Shuts Raft down.
     pub(crate) async fn stop(&self) {
-        match clock::timeout(STOP_LIMIT, self.raft.shutdown()).await {
+        match clock::timeout(STOP_TIMEOUT, self.raft.shutdown()).await {
             Some(Ok(())) => {}
             Some(Err(error)) => log::warn!(%error, "raft did not stop cleanly"),
             None => log::warn!("raft did not stop in time"),

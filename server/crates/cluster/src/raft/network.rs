@@ -4,7 +4,7 @@
 //! prevent that, a slow append stays in flight across openraft's calls. Until it completes, each call returns a heartbeat's response.
 
 use super::participation::Participation;
-use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, VOTE_TIMEOUT, not_discovered};
+use super::{CALL_TIMEOUT, HEARTBEAT_INTERVAL_MILLIS, SNAPSHOT_CHUNK_TIMEOUT, TypeConfig, VOTE_TIMEOUT, not_discovered};
 use crate::transport::Peers;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _, Shared};
@@ -29,7 +29,7 @@ use tokio::sync::watch;
 /// Entries are added to a message until it has this size; also the size of a snapshot's chunks.
 pub(super) const MESSAGE_BYTES: usize = 1 << 20;
 /// Heartbeats are sent in parallel with a message that takes longer than this.
-const SLOW: Duration = Duration::from_millis(2 * HEARTBEAT);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(2 * HEARTBEAT_INTERVAL_MILLIS);
 /// The backoff for a peer that is unreachable, or whose address now belongs to another node.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
 
@@ -37,7 +37,7 @@ const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub(super) struct Network {
     pub(super) peers: Peers,
-    pub(super) part: Arc<Participation>,
+    pub(super) participation: Arc<Participation>,
     pub(super) state: watch::Receiver<Arc<ClusterState>>,
 }
 
@@ -61,7 +61,7 @@ struct InFlight {
     vote: Vote<u64>,
     previous: Option<LogId<u64>>,
     last: Option<LogId<u64>>,
-    answer: Shared<BoxFuture<'static, tandem_common::Result<Bytes>>>,
+    response: Shared<BoxFuture<'static, tandem_common::Result<Bytes>>>,
 }
 
 type Append = AppendEntriesRequest<TypeConfig>;
@@ -77,23 +77,26 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
 impl Link {
     async fn send(&self, kind: RaftKind, vote: Vote<u64>, message: &impl Serialize, data: Bytes) -> tandem_common::Result<Bytes> {
-        let Network { peers, part, state } = &self.network;
-        part.taken().await?;
-        if part.is_muted(vote.leader_id.term) {
+        let Network { peers, participation, state } = &self.network;
+        participation.wait_until_active().await?;
+        if participation.is_muted(vote.leader_id.term) {
             return Err(not_discovered());
         }
-        let limit = match kind {
-            RaftKind::Snapshot => SNAPSHOT_CHUNK_LIMIT,
+
+        let timeout = match kind {
+            RaftKind::Snapshot => SNAPSHOT_CHUNK_TIMEOUT,
             RaftKind::Vote => VOTE_TIMEOUT,
-            _ => CALL_LIMIT + part.pacing.lock().allowance(),
+            _ => CALL_TIMEOUT + participation.pacing.lock().allowance(),
         };
+
         // A stored level may be lower until it is raised. Nodes that are too old for this release must refuse the message even then.
         let feature_level = state.borrow().feature_level.max(OLDEST_PEER);
         let message = to_bytes(message)?;
         let request =
             RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid(), feature_level };
+
         let address = peers.address_or_stored(self.target, Some(&self.address)).ok_or_else(not_discovered)?;
-        Ok(peers.raft(&address, request, limit).await?.message)
+        Ok(peers.raft(&address, request, timeout).await?.message)
     }
 
     async fn append(&self, rpc: &Append) -> tandem_common::Result<Bytes> {
@@ -116,7 +119,7 @@ impl Link {
         loop {
             // The concurrent main call reports failures.
             let _ = self.append(&Append { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }).await;
-            clock::sleep(SLOW).await;
+            clock::sleep(KEEP_ALIVE_INTERVAL).await;
         }
     }
 }
@@ -124,17 +127,23 @@ impl Link {
 impl InFlight {
     /// Sends as many entries as fit in one message.
     fn begin(link: Arc<Link>, mut rpc: Append) -> Self {
+        // The first entry always goes, however large. The size of the last decides nothing, so it is not measured.
+        let mut count = 1;
         let mut bytes = 0;
-        let but_last = rpc.entries.iter().take(rpc.entries.len().saturating_sub(1));
-        let count = 1 + but_last
-            .take_while(|entry| {
-                bytes += to_bytes(entry).map_or(0, |entry| entry.len());
-                bytes < MESSAGE_BYTES
-            })
-            .count();
+        for entry in rpc.entries.iter().take(rpc.entries.len().saturating_sub(1)) {
+            bytes += to_bytes(entry).map_or(0, |entry| entry.len());
+            if bytes >= MESSAGE_BYTES {
+                break;
+            }
+            count += 1;
+        }
         rpc.entries.truncate(count);
-        let (vote, previous, last) = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
-        Self { vote, previous, last, answer: async move { link.append(&rpc).await }.boxed().shared() }
+
+        let vote = rpc.vote;
+        let previous = rpc.prev_log_id;
+        let last = rpc.entries.last().map(|entry| entry.log_id);
+        let response = async move { link.append(&rpc).await };
+        Self { vote, previous, last, response: response.boxed().shared() }
     }
 
     fn is_start_of(&self, rpc: &Append) -> bool {
@@ -153,24 +162,31 @@ impl RaftNetwork<TypeConfig> for Connection {
         if rpc.entries.is_empty() {
             return link.receive(link.append(&rpc)).await;
         }
+
+        // openraft repeats entries that are not acknowledged. Keep waiting for those that are on their way.
         let heartbeat = Append { entries: Vec::new(), ..rpc };
-        let sent = self.in_flight.take().filter(|sent| sent.is_start_of(&rpc)).unwrap_or_else(|| InFlight::begin(Arc::clone(link), rpc));
+        let sent = match self.in_flight.take() {
+            Some(sent) if sent.is_start_of(&rpc) => sent,
+            _ => InFlight::begin(Arc::clone(link), rpc),
+        };
         self.in_flight = Some(sent.clone());
-        let beat = async {
-            clock::sleep(SLOW).await;
+
+        let delayed_heartbeat = async {
+            clock::sleep(KEEP_ALIVE_INTERVAL).await;
             // openraft does not accept a success that matched no entry.
             if heartbeat.prev_log_id.is_none() {
                 link.keep_alive(heartbeat.vote).await;
             }
             link.append(&heartbeat).await
         };
+
         tokio::select! {
             biased;
-            response = link.receive(sent.answer) => {
+            response = link.receive(sent.response) => {
                 self.in_flight = None;
                 Ok(matched_up_to(response?, sent.last))
             }
-            response = link.receive(beat) => Ok(matched_up_to(response?, sent.previous)),
+            response = link.receive(delayed_heartbeat) => Ok(matched_up_to(response?, sent.previous)),
         }
     }
 
@@ -180,6 +196,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         _: RPCOption,
     ) -> RpcResult<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>> {
         let data = Bytes::from(std::mem::take(&mut rpc.data));
+
         tokio::select! {
             biased;
             response = self.link.receive(self.link.send(RaftKind::Snapshot, rpc.vote, &rpc, data)) => response,
@@ -188,7 +205,7 @@ impl RaftNetwork<TypeConfig> for Connection {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, _: RPCOption) -> RpcResult<VoteResponse<u64>> {
-        self.link.network.part.pacing.lock().note_election();
+        self.link.network.participation.pacing.lock().note_election();
         self.link.receive(self.link.send(RaftKind::Vote, rpc.vote, &rpc, Bytes::new())).await
     }
 

@@ -35,6 +35,7 @@ impl StoredMetadata {
         let machine = StateMachine::open(folder, watch::Sender::default(), watch::Sender::default())?;
         let log = LogStore::open(folder, machine.snapshot_file())?;
         let mut applied = machine.into_applied();
+
         let mut data_roles = BTreeMap::new();
         let mut note_roles = |state: &ClusterState| data_roles.extend(state.nodes.values().map(|node| (node.id.clone(), node.is_data())));
         note_roles(&applied.state);
@@ -42,18 +43,22 @@ impl StoredMetadata {
             applied.apply(entry);
             note_roles(&applied.state);
         }
+
+        // A detached node has an empty log, and keeps what it knew in a separate file.
         if let Some(before) = checked_file::read::<Applied>(&folder.join(DETACHED_FILE))?
             && (applied.state.cluster_uuid.is_empty() || applied.state.membership_id() == before.state.membership_id())
         {
             applied = before;
             note_roles(&applied.state);
         }
+
         applied.state = Identity::read(folder)?.shown(&applied.state);
         if applied.state.cluster_uuid.is_empty() {
             return Err(Error::IllegalState {
                 reason: format!("[{}] has no cluster state: its node never joined a cluster", folder.display()),
             });
         }
+
         Ok(Self { folder: folder.to_owned(), log, applied, data_roles })
     }
 
@@ -80,10 +85,12 @@ impl StoredMetadata {
         let me = node.raft_id();
         let term = self.raft_term().max(self.log.voted_term()) + 1;
         self.log.store_vote(Vote::new(term, me))?;
+
         // The snapshot reaches beyond the log, which is therefore purged when it is opened.
         let last = LogId::new(CommittedLeaderId::new(term, me), self.applied.last.next_index());
         self.applied.make_sole_voter(me, last);
         unsafe_bootstrap::apply(&mut self.applied.state, &mut Facts::new(rng::next_u64(), clock::wall_millis()));
+
         checked_file::write(&self.folder.join(SNAPSHOT_FILE), &self.applied)?;
         self.remove(&["lost", "lost-log", DETACHED_FILE])
     }

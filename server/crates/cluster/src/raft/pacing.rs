@@ -3,7 +3,7 @@
 //! openraft handles nothing while it writes, and its timeouts are fixed. An election takes three writes in a row, so with slow disks each
 //! would be overtaken by the next. Its timer is then switched off, and this one takes its place.
 
-use super::ELECTION_MAX;
+use super::ELECTION_TIMEOUT_MAX_MILLIS;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
@@ -11,14 +11,14 @@ use tandem_common::env::rng;
 /// From this duration of a write on, openraft's timeouts are too short.
 pub(crate) const SLOW_WRITE: Duration = Duration::from_millis(200);
 /// The longest write that the timeouts allow for.
-pub(super) const WRITE_MAX: Duration = Duration::from_secs(10);
+pub(super) const WRITE_DURATION_MAX: Duration = Duration::from_secs(10);
 /// The timeouts grow by this many writes, and that of an election at random by up to as many again.
 const WRITES_PER_TIMEOUT: u32 = 4;
 
 /// The election timer for slow disks.
 pub(super) struct Pacing {
     /// How long a write takes; zero while the disks are fast.
-    write: Duration,
+    write_duration: Duration,
     last_heartbeat: Instant,
     last_election: Option<Instant>,
     /// Below 100.
@@ -27,20 +27,20 @@ pub(super) struct Pacing {
 
 impl Pacing {
     pub(super) fn new() -> Self {
-        Self { write: Duration::ZERO, last_heartbeat: clock::now(), last_election: None, jitter_percent: jitter_percent() }
+        Self { write_duration: Duration::ZERO, last_heartbeat: clock::now(), last_election: None, jitter_percent: jitter_percent() }
     }
 
     pub(super) fn set_write_duration(&mut self, write: Duration) {
-        self.write = if write >= SLOW_WRITE { write.min(WRITE_MAX) } else { Duration::ZERO };
+        self.write_duration = if write >= SLOW_WRITE { write.min(WRITE_DURATION_MAX) } else { Duration::ZERO };
     }
 
     pub(super) fn is_slow(&self) -> bool {
-        !self.write.is_zero()
+        !self.write_duration.is_zero()
     }
 
     /// How much longer a call may take that waits for one write, and then makes its own.
     pub(super) fn allowance(&self) -> Duration {
-        self.write * 2
+        self.write_duration * 2
     }
 
     pub(super) fn note_heartbeat(&mut self) {
@@ -55,7 +55,7 @@ impl Pacing {
 
     /// How long a leader may go without an acknowledgement from a quorum.
     pub(super) fn quorum_timeout(&self) -> Duration {
-        Duration::from_millis(2 * ELECTION_MAX) + self.write * WRITES_PER_TIMEOUT
+        Duration::from_millis(2 * ELECTION_TIMEOUT_MAX_MILLIS) + self.write_duration * WRITES_PER_TIMEOUT
     }
 
     /// Whether the last election may still be waiting for slow disks.
@@ -69,7 +69,7 @@ impl Pacing {
     }
 
     fn election_timeout(&self) -> Duration {
-        self.quorum_timeout() + self.write * WRITES_PER_TIMEOUT * self.jitter_percent / 100
+        self.quorum_timeout() + self.write_duration * WRITES_PER_TIMEOUT * self.jitter_percent / 100
     }
 }
 

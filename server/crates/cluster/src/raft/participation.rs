@@ -18,7 +18,7 @@ use tandem_common::env::clock;
 use tokio::sync::watch;
 
 /// How long a message waits for this node to take part, since the node may have just started.
-const WAIT: Duration = Duration::from_millis(300);
+const ACTIVATION_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A position in the log, in the order in which Raft compares logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -42,18 +42,19 @@ impl Display for LogPosition {
 
 /// A position that this node may have acknowledged, and that its log does not reach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Owed {
+pub(crate) enum MissingEntries {
     /// An operator has admitted the node. It votes for candidates whose logs reach the position.
     Admitted(LogPosition),
     /// The node waits for a snapshot, and votes for nobody.
-    Snapshot(LogPosition),
+    AwaitingSnapshot(LogPosition),
 }
 
 /// Whether this node takes part, and under which limits.
 pub(super) struct Participation {
-    takes: watch::Sender<bool>,
+    /// Whether the rollback check has passed.
+    active: watch::Sender<bool>,
     /// Set until this node has caught up.
-    owed: Mutex<Option<Owed>>,
+    missing: Mutex<Option<MissingEntries>>,
     /// The term in which this node leads without a quorum and therefore sends nothing.
     muted: Mutex<Option<u64>>,
     /// Set when the node is about to stop. It still votes and takes entries, but neither leads nor stands for election.
@@ -64,10 +65,11 @@ pub(super) struct Participation {
 }
 
 impl Participation {
+    /// Creates the state of a node that neither sends nor answers.
     pub(super) fn silent() -> Self {
         Self {
-            takes: watch::channel(false).0,
-            owed: Mutex::new(None),
+            active: watch::channel(false).0,
+            missing: Mutex::new(None),
             muted: Mutex::new(None),
             resigned: AtomicBool::new(false),
             withdrawn: AtomicBool::new(false),
@@ -75,22 +77,23 @@ impl Participation {
         }
     }
 
-    pub(super) fn take(&self, owed: Option<Owed>) {
-        *self.owed.lock() = owed;
-        self.takes.send_replace(true);
+    /// Lets this node take part, within the limits that `missing` implies.
+    pub(super) fn activate(&self, missing: Option<MissingEntries>) {
+        *self.missing.lock() = missing;
+        self.active.send_replace(true);
     }
 
-    pub(super) fn is_taken(&self) -> bool {
-        *self.takes.borrow()
+    pub(super) fn is_active(&self) -> bool {
+        *self.active.borrow()
     }
 
     /// Waits briefly for this node to take part.
     ///
     /// # Errors
     /// The wait times out.
-    pub(super) async fn taken(&self) -> Result<()> {
-        let mut takes = self.takes.subscribe();
-        let waited = clock::timeout(WAIT, takes.wait_for(|takes| *takes)).await;
+    pub(super) async fn wait_until_active(&self) -> Result<()> {
+        let mut active = self.active.subscribe();
+        let waited = clock::timeout(ACTIVATION_TIMEOUT, active.wait_for(|is_active| *is_active)).await;
         if matches!(waited, Some(Ok(_))) { Ok(()) } else { Err(not_discovered()) }
     }
 
@@ -119,26 +122,36 @@ impl Participation {
     }
 
     /// Whether this node may stand for election.
-    pub(super) fn may_stand(&self) -> bool {
-        self.is_taken() && !self.owes() && !self.has_resigned()
+    pub(super) fn may_stand_for_election(&self) -> bool {
+        self.is_active() && !self.is_missing_entries() && !self.has_resigned()
     }
 
-    pub(super) fn owes(&self) -> bool {
-        self.owed.lock().is_some()
+    /// Whether the log still lacks entries that this node may have acknowledged.
+    pub(super) fn is_missing_entries(&self) -> bool {
+        self.missing.lock().is_some()
     }
 
     /// Whether this node may vote for a candidate whose log ends at `end`.
     pub(super) fn may_vote_for(&self, end: Option<LogPosition>) -> bool {
-        match *self.owed.lock() {
+        match *self.missing.lock() {
             None => true,
-            Some(Owed::Admitted(owed)) => end >= Some(owed),
-            Some(Owed::Snapshot(_)) => false,
+            Some(MissingEntries::Admitted(acknowledged)) => end >= Some(acknowledged),
+            Some(MissingEntries::AwaitingSnapshot(_)) => false,
         }
     }
 
     /// Records that the log now reaches `end`. Returns whether the node has just caught up.
-    pub(super) fn settle(&self, end: Option<LogPosition>) -> bool {
-        self.owed.lock().take_if(|(Owed::Admitted(owed) | Owed::Snapshot(owed))| end >= Some(*owed)).is_some()
+    pub(super) fn note_log_end(&self, end: Option<LogPosition>) -> bool {
+        let mut missing = self.missing.lock();
+        let Some(MissingEntries::Admitted(acknowledged) | MissingEntries::AwaitingSnapshot(acknowledged)) = *missing else {
+            return false;
+        };
+
+        let has_caught_up = end >= Some(acknowledged);
+        if has_caught_up {
+            *missing = None;
+        }
+        has_caught_up
     }
 }
 
@@ -149,11 +162,11 @@ mod tests {
     #[test]
     fn a_rolled_back_node_rejects_candidates_behind_its_acknowledged_position() {
         let position = |term, index| Some(LogPosition { term, leader: 1, index });
-        let part = Participation::silent();
-        part.take(position(3, 20).map(Owed::Admitted));
-        assert!(!part.may_vote_for(None) && !part.may_vote_for(position(3, 19)) && !part.may_vote_for(position(2, 90)));
-        assert!(part.may_vote_for(position(3, 20)) && part.may_vote_for(position(4, 10)));
-        assert!(!part.settle(position(3, 19)) && part.owes());
-        assert!(part.settle(position(3, 20)) && !part.owes() && part.may_vote_for(None));
+        let participation = Participation::silent();
+        participation.activate(position(3, 20).map(MissingEntries::Admitted));
+        assert!(!participation.may_vote_for(None) && !participation.may_vote_for(position(3, 19)) && !participation.may_vote_for(position(2, 90)));
+        assert!(participation.may_vote_for(position(3, 20)) && participation.may_vote_for(position(4, 10)));
+        assert!(!participation.note_log_end(position(3, 19)) && participation.is_missing_entries());
+        assert!(participation.note_log_end(position(3, 20)) && !participation.is_missing_entries() && participation.may_vote_for(None));
     }
 }

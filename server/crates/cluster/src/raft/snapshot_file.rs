@@ -3,7 +3,7 @@
 //! openraft builds snapshots in a separate task, even while a newer snapshot from the leader is being installed. The log is then purged up
 //! to the newer snapshot, so the older one must not replace it.
 
-use super::once_the_disk_works;
+use super::retry_until_disk_works;
 use openraft::LogId;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
@@ -61,6 +61,7 @@ impl SnapshotFile {
                 Ok(())
             })
         };
-        once_the_disk_works("a snapshot of the cluster state", write).await
+
+        retry_until_disk_works("a snapshot of the cluster state", write).await
     }
 }

@@ -36,7 +36,7 @@ pub(super) struct Applied {
     pub(super) state: ClusterState,
     /// The outcomes of recent submissions, which make retries idempotent.
     #[serde(default)]
-    recent: Recent,
+    recent: RecentOutcomes,
     /// Each Raft member's acknowledged log position, as of the last entry. A node that restarts with a shorter log was rolled back.
     #[serde(default)]
     confirmed: Confirmed,
@@ -53,17 +53,17 @@ impl Applied {
 
 /// The outcomes of the latest submissions by their ids, oldest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Recent {
+struct RecentOutcomes {
     outcomes: VecDeque<(u64, Result<()>)>,
 }
 
-impl Recent {
+impl RecentOutcomes {
     fn get(&self, id: u64) -> Option<&Result<()>> {
         self.outcomes.iter().rev().find(|(known, _)| *known == id).map(|(_, outcome)| outcome)
     }
 
     fn put(&mut self, id: u64, outcome: Result<()>) {
-        if self.outcomes.len() >= RECENT_MAX {
+        if self.outcomes.len() >= RECENT_OUTCOMES_MAX {
             self.outcomes.pop_front();
         }
         self.outcomes.push_back((id, outcome));
@@ -71,7 +71,7 @@ impl Recent {
 }
 
 /// How many outcomes are kept. A retry arrives within seconds, not after thousands of other submissions.
-const RECENT_MAX: usize = 1_000;
+const RECENT_OUTCOMES_MAX: usize = 1_000;
 
 /// Applies commands.
 pub(super) struct StateMachine {
@@ -96,6 +96,7 @@ impl StateMachine {
         let path = folder.join(SNAPSHOT_FILE);
         let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
         let file = SnapshotFile::new(path, applied.last);
+
         let machine = Self {
             file,
             applied,
@@ -105,6 +106,7 @@ impl StateMachine {
             publish_confirmed,
             publish_applied: watch::Sender::default(),
         };
+
         machine.publish_all();
         Ok(machine)
     }
@@ -130,6 +132,7 @@ impl StateMachine {
 
     fn publish_state(&self) {
         let state = Arc::new(self.identity.shown(&self.applied.state));
+
         // It is freed outside the locks.
         let _previous = Arc::clone(&self.latest.read());
         // Both change under the lock of the channel, so whoever has seen the state in one finds it in the other.
@@ -168,16 +171,21 @@ impl Applied {
         self.partial.drop_abandoned(batch.at_millis);
         let mut facts = Facts::new(batch.seed, batch.at_millis);
         let before = self.state.tracks_metadata().then(|| self.state.clone());
+
         let mut changed = false;
         let mut outcomes = Vec::with_capacity(batch.submissions.len());
         for submission in &batch.submissions {
-            let outcome = self.recent.get(submission.id).cloned().unwrap_or_else(|| {
-                let outcome = self.apply_command(&submission.command, &mut facts).map(|applied| changed |= applied);
-                self.recent.put(submission.id, outcome.clone());
-                outcome
-            });
+            // A retry gets the outcome of its first attempt, and is not applied again.
+            if let Some(outcome) = self.recent.get(submission.id) {
+                outcomes.push(outcome.clone());
+                continue;
+            }
+
+            let outcome = self.apply_command(&submission.command, &mut facts).map(|applied| changed |= applied);
+            self.recent.put(submission.id, outcome.clone());
             outcomes.push(outcome);
         }
+
         if let Some(before) = before {
             self.state.note_metadata_changes(&before);
         }
@@ -234,12 +242,14 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let before = self.applied.state.version;
         let entries: Vec<_> = entries.into_iter().collect();
         let takes_long = entries.iter().any(completes_large_command);
+
         let mut applied = std::mem::take(&mut self.applied);
         let work = move || Ok((entries.into_iter().map(|entry| applied.apply(entry)).collect(), applied));
-        let outcomes;
+        let result = if takes_long { blocking::run_in(Lane::Express, work).await } else { blocking::here(work) };
         // A panic stops this node, as a failed disk does. Going on without the entry would leave it with another state than its peers.
-        (outcomes, self.applied) = if takes_long { blocking::run_in(Lane::Express, work).await } else { blocking::here(work) }
-            .map_err(|error| machine_error(&error))?;
+        let (outcomes, applied) = result.map_err(|error| machine_error(&error))?;
+        self.applied = applied;
+
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         if self.applied.state.version != before {
@@ -264,6 +274,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let bytes = snapshot.into_inner();
         let decoded = blocking::run_in(Lane::Express, move || Ok((Applied::decode(&bytes)?, bytes))).await;
         let (applied, bytes) = decoded.map_err(|error| machine_error(&error))?;
+
+        // Nobody may see the new state before it is durable.
         self.file.store(applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
         self.applied = applied;
         self.publish_all();

@@ -55,17 +55,19 @@ impl Trials {
         let applied: Arc<Applied> = Arc::clone(&self.applied.borrow());
         let mut next = Latest { applied: Arc::downgrade(&applied), in_flight: earlier.iter().map(Arc::downgrade).collect() };
         let is_unchanged = next.applied.ptr_eq(&latest.applied) && earlier.len() == latest.in_flight.len();
+
         let work = move || {
             Ok(match earlier.last() {
-                None => sift(&applied, batch, commit),
-                Some(last) if is_unchanged => sift(&last.after, batch, commit),
+                None => remove_panicking_commands(&applied, batch, commit),
+                Some(last) if is_unchanged => remove_panicking_commands(&last.after, batch, commit),
                 Some(_) => {
-                    let replayed = after(&applied, earlier.iter().map(|one| one.batch.clone()).collect(), commit);
-                    sift(replayed.as_ref().unwrap_or(&*applied), batch, commit)
+                    let replayed = apply_to_copy(&applied, earlier.iter().map(|one| one.batch.clone()).collect(), commit);
+                    remove_panicking_commands(replayed.as_ref().unwrap_or(&*applied), batch, commit)
                 }
             })
         };
         let tried = blocking::run_in(Lane::Express, work).await?;
+
         next.in_flight.push(Arc::downgrade(&tried.expected));
         *latest = next;
         Ok(tried)
@@ -78,32 +80,37 @@ fn commit(applied: &mut Applied, batch: Batch) {
 }
 
 /// Takes the commands that panic out of a batch. They are found by bisection, because each trial copies the state.
-fn sift(before: &Applied, mut batch: Batch, apply: Apply) -> Tried {
+fn remove_panicking_commands(before: &Applied, mut batch: Batch, apply: Apply) -> Tried {
     let mut refusals = vec![None; batch.submissions.len()];
-    let mut places: Vec<usize> = (0..batch.submissions.len()).collect();
-    let left = loop {
-        match after(before, vec![batch.clone()], apply) {
-            Ok(left) => break left,
-            Err(_) if places.is_empty() => break before.clone(),
+    let mut original_positions: Vec<usize> = (0..batch.submissions.len()).collect();
+
+    let resulting = loop {
+        match apply_to_copy(before, vec![batch.clone()], apply) {
+            Ok(resulting) => break resulting,
+            Err(_) if original_positions.is_empty() => break before.clone(),
             Err(_) => {}
         }
-        let lengths: Vec<usize> = (1..places.len()).collect();
+
+        // The shortest prefix that panics ends with the command to refuse.
+        let lengths: Vec<usize> = (1..original_positions.len()).collect();
         let fatal = lengths.partition_point(|length| {
             let mut start = batch.clone();
             start.submissions.truncate(*length);
-            after(before, vec![start], apply).is_ok()
+            apply_to_copy(before, vec![start], apply).is_ok()
         });
+
         let refused = batch.submissions.remove(fatal);
         let (_, change) = refused.command.source();
         log::error!(%change, "a change of the cluster state is refused, because applying it panics");
         let reason = format!("the change [{change}] cannot be applied to the cluster state, and was not made");
-        refusals[places.remove(fatal)] = Some(Error::internal(reason));
+        refusals[original_positions.remove(fatal)] = Some(Error::internal(reason));
     };
-    Tried { expected: Arc::new(Expected { batch: batch.clone(), after: left }), batch, refusals }
+
+    Tried { expected: Arc::new(Expected { batch: batch.clone(), after: resulting }), batch, refusals }
 }
 
 /// Applies batches to a copy of the state machine. Fails only if that panics.
-fn after(before: &Applied, batches: Vec<Batch>, apply: Apply) -> Result<Applied> {
+fn apply_to_copy(before: &Applied, batches: Vec<Batch>, apply: Apply) -> Result<Applied> {
     blocking::here(move || {
         let mut applied = before.clone();
         for batch in batches {
@@ -140,7 +147,7 @@ mod tests {
 
     #[test]
     fn only_a_command_that_panics_after_those_before_it_stays_out_of_the_log() {
-        let tried = sift(&Applied::default(), batch(0, &["x", "x", "e", "x", "x"]), fragile);
+        let tried = remove_panicking_commands(&Applied::default(), batch(0, &["x", "x", "e", "x", "x"]), fragile);
         assert_eq!(tried.refusals.iter().map(Option::is_some).collect::<Vec<_>>(), [false, true, false, false, true]);
         assert_eq!(tried.batch.submissions.iter().map(|submission| submission.id).collect::<Vec<_>>(), [0, 2, 3]);
         assert_eq!(tried.expected.after.state.cluster_name, "xex");
@@ -159,7 +166,7 @@ mod tests {
         let third = trials.run(batch(3, &["c"])).await.unwrap();
         assert_eq!(version(&third), 2);
         // A batch of an earlier cluster manager is applied, and the first one, whose proposer has not heard of that yet.
-        let moved = after(&Applied::default(), vec![batch(9, &["z"]), batch(1, &["a"])], commit).unwrap();
+        let moved = apply_to_copy(&Applied::default(), vec![batch(9, &["z"]), batch(1, &["a"])], commit).unwrap();
         publish.send_replace(Arc::new(moved));
         assert_eq!(version(&trials.run(batch(4, &["d"])).await.unwrap()), 4);
     }

@@ -15,7 +15,7 @@ pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
     let (mut names, is_tidying) = changed_by(state, command);
     // The group of a standby always covers this name.
     if needs_lead_over_standby(state, command) {
-        names.extend([SAVED_OBJECTS_INDEX.to_owned()]);
+        names.push(SAVED_OBJECTS_INDEX.to_owned());
     }
     // Once the other cluster leads, an operator must be able to open or delete an index that could not follow it.
     names.retain(|name| {

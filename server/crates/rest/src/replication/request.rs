@@ -31,6 +31,7 @@ pub(super) fn required_fields_for<'c>(call: &'c Call, parser: &'static str, miss
 pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
     const PARSER: &str = "UseRolesParser";
     const ROLES: [&str; 2] = ["leader_cluster_role", "follower_cluster_role"];
+
     let given = text::ObjectField::all(PARSER, &field.node)?;
     for role in &given {
         let cause = match role.text() {
@@ -40,6 +41,7 @@ pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
         };
         return Err(field.failed(role.node.location, cause));
     }
+
     let [leader, follower] = ROLES.map(|name| given.iter().filter(|role| role.key == name).find_map(|role| role.node.as_str()));
     let roles = leader.zip(follower).map(|(leader, follower)| UseRoles { leader: leader.to_owned(), follower: follower.to_owned() });
     let is_half = !given.is_empty() && roles.is_none();
@@ -52,5 +54,6 @@ pub(crate) fn typed_body<T: serde::de::DeserializeOwned>(call: &Call) -> Result<
     if !body.is_object() {
         return Err(Error::illegal_argument("the body is not valid: it must be an object"));
     }
+
     serde_json::from_value(body).map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
 }

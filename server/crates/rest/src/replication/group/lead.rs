@@ -45,12 +45,14 @@ async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
         let body = LeaderJson { group: name.to_owned(), leads, leader: None, epoch: None, reason: None };
         return Json::with_status(if leads { 200 } else { 503 }, &body);
     }
+
     let leader = election::leader(&app.services, &call.context, name, call.params.text("index"));
     let status = match (&leader.refusal, &leader.name) {
         (None, _) => 200,
         (Some(_), Some(_)) => 503,
         (Some(_), None) => 404,
     };
+
     let leads = leader.refusal.is_none();
     Json::with_status(
         status,
@@ -82,8 +84,10 @@ async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
 async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
     let state = app.services.cluster.state();
-    let (own, votes) = (state.presence(""), state.leads.votes.values().filter(|vote| vote.record.terms.mode != Mode::Off));
-    let one = |vote: &Vote| {
+    let own = state.presence("");
+    let votes = state.leads.votes.values().filter(|vote| vote.record.terms.mode != Mode::Off);
+
+    let vote_json = |vote: &Vote| {
         let record = &*vote.record;
         VoteJson {
             record: record_json(record, election::accepted_in_sync(vote).into_iter()),
@@ -93,7 +97,8 @@ async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
             abstains: own.as_ref().is_some_and(|own| vote.acquaintance.is_unsure(own)).then_some(true),
         }
     };
-    Json::ok(&VotesJson { votes: votes.map(one).collect() })
+
+    Json::ok(&VotesJson { votes: votes.map(vote_json).collect() })
 }
 
 async fn keep(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -106,6 +111,7 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
     if value.is_null() {
         return Ok(None);
     }
+
     let mut failover =
         Failover { mode: FailoverMode::Automatic, witnesses: Vec::new(), lease: LEASE, max_loss: Duration::ZERO, rejoin: true };
     for (key, value) in value.as_object().ok_or_else(not_an_object)? {
@@ -114,6 +120,7 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
             let text = value.as_str().ok_or_else(|| wrong("a time, such as [6s]"))?;
             parse_time(text, &format!("failover.{key}"))?.ok_or_else(|| wrong("a time that is not negative"))
         };
+
         match (key.as_str(), value.as_str()) {
             ("mode", Some("automatic")) => failover.mode = FailoverMode::Automatic,
             ("mode", Some("observe")) => failover.mode = FailoverMode::Observe,
@@ -129,6 +136,7 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
             _ => return Err(Error::illegal_argument(format!("[failover] unknown field [{key}]"))),
         }
     }
+
     Ok(Some(failover))
 }
 
@@ -172,6 +180,7 @@ enum FailoverStatusJson {
 
 pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
     let (record, report) = (&*status.record, &status.report);
+
     LeadJson {
         record: record_json(record, status.in_sync.iter()),
         state: LeadershipState::from_word(status.state).unwrap_or(LeadershipState::Unknown),
@@ -189,6 +198,7 @@ pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
 fn record_json(record: &Record, in_sync: impl Iterator<Item = impl AsRef<str>>) -> RecordJson {
     let mut in_sync: Vec<String> = in_sync.map(|uuid| record.name_of(uuid.as_ref()).to_owned()).collect();
     in_sync.sort();
+
     RecordJson {
         mode: record.terms.mode.as_str().to_owned(),
         leader: record.name_of(&record.holder).to_owned(),
@@ -211,6 +221,7 @@ fn voter_json(record: &Record, voter: &Peer) -> VoterJson {
 
 fn contacted_voter_json(record: &Record, report: &Report, voter: &Peer) -> ContactedVoterJson {
     let (failure, objection) = (report.voters.get(&voter.uuid), report.objections.get(&voter.uuid).copied());
+
     ContactedVoterJson {
         voter: voter_json(record, voter),
         reachable: failure.map(Option::is_none),

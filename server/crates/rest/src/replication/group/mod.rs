@@ -8,6 +8,7 @@ pub(super) mod rehearsals;
 mod render;
 
 use crate::replication::plugin::autofollow::ACTION as DEFINE;
+use crate::replication::recovery::promote::into_dry_run;
 use crate::replication::recovery::promotions::two_leaders;
 use crate::replication::request::{CHANGE, unread};
 use crate::framework::routes::Route;
@@ -104,6 +105,7 @@ async fn set_alone_after(app: App, call: Call) -> Result<Json<AcknowledgedJson>>
         Ok(limit) => limit,
         Err(error) => return unread(error),
     };
+
     group::set_alone_after(&app.services, &call.context, call.value("name"), limit, accept_data_loss).await?;
     Json::acknowledged()
 }
@@ -131,14 +133,17 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
+
     let (name, dry_run) = (call.value("name"), request.dry_run);
     let body = group_promotion_json(name, &admin::promote(&app.services, &call.context, name, request).await?);
     if !dry_run {
         return Json::ok(&body);
     }
+
+    // A dry run also tells what the promoted group would lack.
     let alias = app.services.cluster.state().group(name)?.rule.leader_alias.clone();
     let missing = readiness::missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await;
-    Json::ok(&GroupPromotionJson { promotion: crate::replication::recovery::promote::into_dry_run(body.promotion, missing), ..body })
+    Json::ok(&GroupPromotionJson { promotion: into_dry_run(body.promotion, missing), ..body })
 }
 
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {

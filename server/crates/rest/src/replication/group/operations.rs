@@ -67,21 +67,25 @@ async fn rejoin(app: App, call: Call) -> Result<Json<OperationJson>> {
 }
 
 async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Json<OperationJson>> {
-    let request = match read(call, kind) {
+    let request = match read_request(call, kind) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
-    let waits = call.params.bool("wait_for_completion", false)?;
+    let waits_for_completion = call.params.bool("wait_for_completion", false)?;
+
     // `timeout` is about the wait. A short one must not fail the checks.
     let Submitted { mut operation, warning_types } = switchover::submit_request(&app.services, &within(call, WAIT), request).await?;
-    if waits && !operation.id.is_empty() {
+    // A dry run starts nothing, so its operation has no id.
+    if waits_for_completion && !operation.id.is_empty() {
         operation = switchover::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
+
     if !operation.id.is_empty() {
         // Even a response that has waited may come before the end, or tell of a failure.
         call.context.audit.mark_background();
         call.context.audit.add_subject("operation", &operation.id);
     }
+
     let warning_types = operation.id.is_empty().then(|| warning_types.into_iter().map(str::to_owned).collect());
     Json::ok(&OperationJson { warning_types, ..render(app, &operation) })
 }
@@ -100,7 +104,7 @@ async fn list(app: App, call: Call) -> Result<Json<OperationsJson>> {
 }
 
 async fn get(app: App, call: Call) -> Result<Json<OperationJson>> {
-    let waits = call.params.bool("wait_for_completion", false)?;
+    let waits_for_completion = call.params.bool("wait_for_completion", false)?;
     Json::ok(&render(&app, &*switchover::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
 }
 
@@ -110,7 +114,9 @@ async fn cancel(app: App, call: Call) -> Result<Json<OperationJson>> {
 }
 
 async fn allow(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    let (mut cluster_uuid, mut patterns) = (String::new(), Vec::new());
+    let mut cluster_uuid = String::new();
+    let mut patterns = Vec::new();
+
     for field in fields::of_object(&call.required_body()?, PARSER)? {
         match field.name.as_str() {
             "cluster_uuid" => cluster_uuid = field.text()?,
@@ -118,11 +124,12 @@ async fn allow(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
             _ => return Err(field.unknown()),
         }
     }
+
     switchover::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
     Json::acknowledged()
 }
 
-fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
+fn read_request(call: &Call, kind: Kind) -> Result<OperationRequest> {
     let selection = match call.values.get("name") {
         Some(name) => Selection::Group(name.clone()),
         None => Selection::Indices { patterns: Vec::new(), leader_indices: BTreeMap::new(), with_rules: false, except_groups: Vec::new() },
@@ -138,7 +145,9 @@ fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
         catch_up_timeout: CATCH_UP,
         dry_run,
     };
-    for field in if call.body.is_empty() { Vec::new() } else { fields::of_object(&call.body, PARSER)? } {
+
+    let fields = if call.body.is_empty() { Vec::new() } else { fields::of_object(&call.body, PARSER)? };
+    for field in fields {
         match (field.name.as_str(), &mut request.selection) {
             ("leader_alias", _) => request.leader_alias = Some(field.text()?),
             ("follower_alias", _) => request.follower_alias = Some(field.text()?),
@@ -158,6 +167,7 @@ fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
             _ => return Err(field.unknown()),
         }
     }
+
     if matches!(&request.selection, Selection::Indices { patterns, .. } if patterns.is_empty()) {
         return Err(Error::invalid_request("indices is required"));
     }
@@ -178,9 +188,10 @@ fn render(app: &App, operation: &Operation) -> OperationJson {
         (Some(Outcome::Cancelled), None) => OperationState::Cancelling,
         _ => OperationState::Running,
     };
+
     let here = app.services.cluster.state().cluster_name.clone();
     let step = |(position, step): (usize, &Step)| {
-        let (name, description) = describe(*step, operation.kind, &here, &operation.peer.name);
+        let (name, description) = describe_step(*step, operation.kind, &here, &operation.peer.name);
         let state = match position.cmp(&operation.position) {
             Ordering::Less => OperationState::Done,
             Ordering::Equal if state == OperationState::Cancelling => OperationState::Running,
@@ -190,13 +201,16 @@ fn render(app: &App, operation: &Operation) -> OperationJson {
         let has_detail = position == operation.position && !operation.detail.is_empty();
         StepJson { name, description, state, detail: has_detail.then(|| operation.detail.clone()) }
     };
+
     let (group, indices) = match &operation.scope {
         Scope::Group(definition) => (Some(&definition.group), None),
         Scope::Indices(indices) => (None, Some(indices.pairs.iter().map(pair_json).collect())),
     };
-    let (report, is_started) = (&operation.report, !operation.id.is_empty());
+    let report = &operation.report;
+    let is_started = !operation.id.is_empty();
     let resynced = report.resynced.iter().map(|(index, shards)| (index.clone(), shards.iter().map(resynced_json).collect::<Vec<_>>()));
     let promoted = report.promotion.clone().and_then(|promoted| serde_json::from_value::<Vec<Promoted>>(promoted).ok());
+
     OperationJson {
         id: is_started.then(|| operation.id.clone()),
         r#type: match operation.kind {
@@ -244,7 +258,7 @@ fn pair_json(pair: &Pair) -> PairJson {
 }
 
 /// Returns the name and the description of a step.
-fn describe(step: Step, kind: Kind, here: &str, there: &str) -> (StepName, String) {
+fn describe_step(step: Step, kind: Kind, here: &str, there: &str) -> (StepName, String) {
     match step {
         Step::ReplacePeer => (StepName::ReplacePeer, format!("Put {here} in the place of the cluster that {there} has lost")),
         Step::Follow => (StepName::Follow, format!("Make {here} follow {there}")),
@@ -265,9 +279,9 @@ mod tests {
 
     #[tokio::test]
     async fn indices_are_required_without_a_group_and_refused_with_one() {
-        let of_group = |body| read(&Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }, Kind::Rejoin);
+        let of_group = |body| read_request(&Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }, Kind::Rejoin);
         assert!(of_group("").is_ok() && of_group(r#"{"indices":["a"]}"#).is_err());
-        let plain = |body| read(&Call::of("", body), Kind::Failback);
+        let plain = |body| read_request(&Call::of("", body), Kind::Failback);
         assert_eq!(plain(r#"{"indices":"a*","drain_timeout":"2s"}"#).unwrap().drain_timeout, Duration::from_secs(2));
         for bad in ["", r#"{"indices":[]}"#, r#"{"indices":"a","drain_timeout":"0s"}"#, r#"{"indices":"a","leader_indices":["b"]}"#] {
             assert!(plain(bad).is_err(), "{bad}");

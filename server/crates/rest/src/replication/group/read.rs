@@ -1,5 +1,6 @@
 //! Reads the bodies of the requests about groups. Unknown fields are refused.
 
+use crate::replication::migration::push::keeps_versions;
 use crate::replication::plugin::autofollow::{read_field, texts};
 use crate::replication::recovery::promote::DRAIN;
 use super::lead::parse_failover;
@@ -21,6 +22,7 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
     const PARSER: &str = "ReplicationGroupParser";
     let mut request = GroupRequest::default();
     request.rule.name = Some(call.value("name").to_owned());
+
     for field in required_fields_for(call, PARSER, "request body is required")? {
         let options = &mut request.options;
         match field.name.as_str() {
@@ -43,6 +45,7 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
             _ => read_field(&field, &mut request.rule)?,
         }
     }
+
     Ok(request)
 }
 
@@ -77,6 +80,7 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
         dry_run: call.params.bool("dry_run", false)?,
         ..GroupPromotion::default()
     };
+
     let mut targets = Vec::new();
     for field in optional_fields(call, PARSER)? {
         match field.name.as_str() {
@@ -86,7 +90,7 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
             "seq_no" => targets.push(Target::SeqNo(seq_nos(&field)?)),
             "accept_two_leaders" => request.accept_two_leaders = field.bool()?,
             "push_back" => request.pushes_back = field.bool()?,
-            "versions" => request.keeps_versions = crate::replication::migration::push::keeps_versions(&field)?,
+            "versions" => request.keeps_versions = keeps_versions(&field)?,
             "indices" => {
                 request.indices = texts("indices", Some(&field.value))?;
                 // An empty list must not promote everything.
@@ -97,6 +101,7 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
             _ => return Err(field.unknown()),
         }
     }
+
     if targets.len() > 1 {
         return Err(Error::invalid_request("only one of [at], [moment], [before_deletion_of] and [seq_no] can be given"));
     }
@@ -118,6 +123,7 @@ fn time(field: &Field<'_>) -> Result<i64> {
 fn seq_nos(field: &Field<'_>) -> Result<BTreeMap<u32, i64>> {
     let shards = field.value.as_object().ok_or_else(|| field.wrong_kind())?;
     let read = shards.iter().map(|(shard, seq_no)| Some((shard.parse::<u32>().ok()?, seq_no.as_i64().filter(|seq_no| *seq_no >= -1)?)));
+
     let wrong = || Error::invalid_request("seq_no must map shard numbers to sequence numbers, as in {\"0\": 812}");
     read.collect::<Option<BTreeMap<_, _>>>().filter(|seq_nos| !seq_nos.is_empty()).ok_or_else(wrong)
 }

@@ -31,15 +31,19 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn of_cluster(app: App, call: Call) -> Result<Json<ReadinessJson>> {
     let leaders = readiness::of_cluster(&app.services, &call.context, call.params.time("max_lag")?.unwrap_or(LAG_MAX)).await;
-    let standbys = match call.params.bool("include_standbys", false)? {
-        true => Some(readiness::of_standbys(&app.services, &call.context).await.into_iter().map(standby_readiness_json).collect()),
-        false => None,
+    let standbys = if call.params.bool("include_standbys", false)? {
+        let standbys = readiness::of_standbys(&app.services, &call.context).await;
+        Some(standbys.into_iter().map(standby_readiness_json).collect())
+    } else {
+        None
     };
+
     let leader = |leader: &LeaderReadiness| LeaderReadinessJson {
         findings: FindingsJson { ready: leader.is_ready(), ..findings_json(&leader.findings) },
         not_covered: leader.not_covered.clone(),
         groups: leader.groups.iter().map(|group| group_readiness_json(&app, &call, group)).collect(),
     };
+
     Json::ok(&ReadinessJson {
         ready: !leaders.is_empty() && leaders.iter().all(LeaderReadiness::is_ready),
         leaders: leaders.iter().map(leader).collect(),
@@ -63,8 +67,10 @@ fn standby_readiness_json(
 
 fn trials_json(trials: &Trials) -> TrialsJson {
     const LISTED_MAX: usize = 100;
+
     let failed =
-        |one: &FailedTrial| FailedTrialJson { trial: one.kind.name().to_owned(), subject: one.subject.clone(), reason: plain(&one.reason) };
+        |failed: &FailedTrial| FailedTrialJson { trial: failed.kind.name().to_owned(), subject: failed.subject.clone(), reason: plain(&failed.reason) };
+
     TrialsJson {
         tried_at: iso_time(trials.tried_at_millis),
         age_seconds: trials.age.as_secs_f64(),
@@ -74,19 +80,22 @@ fn trials_json(trials: &Trials) -> TrialsJson {
     }
 }
 
-fn last_known_json(kept: &LastReadiness) -> LastKnownJson {
+fn last_known_json(last_known: &LastReadiness) -> LastKnownJson {
+    let lag = ReadinessLagJson { operations: last_known.lag_operations, seconds: last_known.lag_millis as f64 / 1e3 };
+    let not_followed = last_known.not_followed.iter().map(|(index, reason)| (index.clone(), plain(reason))).collect();
+
     LastKnownJson {
-        at: iso_time(kept.at_millis),
-        ready: kept.problems.is_empty(),
-        problems: problems_of(kept),
-        lag: ReadinessLagJson { operations: kept.lag_operations, seconds: kept.lag_millis as f64 / 1e3 },
-        not_covered: kept.not_covered.clone(),
-        not_followed: kept.not_followed.iter().map(|(index, why)| (index.clone(), plain(why))).collect(),
+        at: iso_time(last_known.at_millis),
+        ready: last_known.problems.is_empty(),
+        problems: problems_of(last_known),
+        lag,
+        not_covered: last_known.not_covered.clone(),
+        not_followed,
     }
 }
 
-pub(crate) fn problems_of(kept: &LastReadiness) -> Vec<ProblemJson> {
-    in_plain_words(&kept.problems)
+pub(crate) fn problems_of(last_known: &LastReadiness) -> Vec<ProblemJson> {
+    in_plain_words(&last_known.problems)
 }
 
 fn in_plain_words(problems: &[(String, String)]) -> Vec<ProblemJson> {
@@ -94,7 +103,7 @@ fn in_plain_words(problems: &[(String, String)]) -> Vec<ProblemJson> {
 }
 
 fn findings_json(findings: &Findings) -> FindingsJson {
-    // The other kinds keep the reasons that earlier releases gave.
+    // The other kinds keep their reasons word for word, because scripts may match on them.
     let problem = |Problem { kind, reason, .. }: &Problem| ProblemJson {
         kind: kind.readiness_word().to_owned(),
         reason: if matches!(kind, ProblemKind::RejoinBlocked | ProblemKind::PreflightFailed | ProblemKind::PreflightMissing) {
@@ -103,6 +112,7 @@ fn findings_json(findings: &Findings) -> FindingsJson {
             reason.clone()
         },
     };
+
     let of_kind = |(kind, differences): (String, Differences)| (kind, differences_json(differences));
     FindingsJson {
         leader_alias: findings.leader_alias.clone(),
@@ -126,6 +136,7 @@ fn differences_json(Differences { missing, different, extra, withheld }: Differe
 
 fn group_readiness_json(app: &App, call: &Call, group: &GroupReadiness) -> GroupReadinessJson {
     let takeover = &group.takeover;
+
     GroupReadinessJson {
         findings: findings_json(&group.findings),
         group: group.name.clone(),
@@ -144,5 +155,6 @@ fn retired(app: &App, call: &Call, group: Option<&str>) -> Vec<RetiredNameJson> 
         group.is_none_or(|group| retired.group == group)
             && access::allows_index(&app.services.access, &call.context, &[STATUS.0], &retired.index)
     });
+
     shown.map(|(id, retired)| RetiredNameJson { id: id.to_string(), index: retired.index.clone(), group: retired.group.clone() }).collect()
 }

@@ -38,9 +38,11 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// Returns the terms in the body, and its `schedule`.
-fn read(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
+fn read_request(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
     let wrong = || Error::illegal_argument("the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]");
-    let (mut request, mut schedule) = (RehearsalRequest::default(), None);
+
+    let mut request = RehearsalRequest::default();
+    let mut schedule = None;
     for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
         match (key.as_str(), value) {
             ("prefix", Value::String(prefix)) => request.prefix.clone_from(prefix),
@@ -50,11 +52,12 @@ fn read(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
             _ => return Err(wrong()),
         }
     }
+
     Ok((request, schedule))
 }
 
 async fn open(app: App, call: Call) -> Result<Json<RehearsalJson>> {
-    let (request, None) = read(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
+    let (request, None) = read_request(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
     let opened = drill::open(&app.services, &call.context, call.value("name"), request).await?;
     Json::ok(&rehearsal_json(&app, &call, &opened))
 }
@@ -65,7 +68,7 @@ async fn end(app: App, call: Call) -> Result<Json<RehearsalJson>> {
 }
 
 async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    let (request, Some(schedule)) = read(&call)? else { return Err(Error::illegal_argument("the body lacks [schedule]")) };
+    let (request, Some(schedule)) = read_request(&call)? else { return Err(Error::illegal_argument("the body lacks [schedule]")) };
     drill::put_schedule(&app.services, &call.context, call.value("name"), schedule, request).await?;
     Json::acknowledged()
 }
@@ -84,8 +87,9 @@ async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
         prefix: terms.prefix,
         ttl: format_time(terms.ttl),
     };
+
     Json::ok(&RehearsalsJson {
-        rehearsals: rehearsals.iter().map(|one| rehearsal_json(&app, &call, one)).collect(),
+        rehearsals: rehearsals.iter().map(|rehearsal| rehearsal_json(&app, &call, rehearsal)).collect(),
         schedules: schedules.into_iter().map(schedule).collect(),
     })
 }
@@ -100,8 +104,8 @@ async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     Json::acknowledged()
 }
 
-fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
-    let (status, ended_by) = match one.phase {
+fn rehearsal_json(app: &App, call: &Call, rehearsal: &Rehearsal) -> RehearsalJson {
+    let (status, ended_by) = match rehearsal.phase {
         Phase::Choosing | Phase::Filling => (RehearsalState::Opening, None),
         Phase::Open => (RehearsalState::Open, None),
         Phase::Ended(Ending::Failure) => (RehearsalState::Failed, None),
@@ -111,26 +115,28 @@ fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
         Phase::Ended(Ending::ShardLimit) => (RehearsalState::Ended, Some("shard_limit")),
         Phase::Ended(Ending::Collision) => (RehearsalState::Ended, Some("collision")),
     };
+
     let sees_all = access::is_unlimited(&app.services.access, &call.context);
-    let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
+    let by_index = rehearsal.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
+
     RehearsalJson {
-        id: one.id.clone(),
-        group: one.group.clone(),
-        leader: one.leader.clone(),
-        prefix: one.terms.prefix.clone(),
+        id: rehearsal.id.clone(),
+        group: rehearsal.group.clone(),
+        leader: rehearsal.leader.clone(),
+        prefix: rehearsal.terms.prefix.clone(),
         status,
         ended_by: ended_by.map(str::to_owned),
-        reason: Some(one.detail.clone()).filter(|detail| !detail.is_empty()),
-        user: one.terms.user.clone(),
-        scheduled: one.is_scheduled,
-        started_at: iso_time(one.started_millis),
-        opened_in_millis: one.opened_millis.map(|opened| (opened - one.started_millis).max(0)),
-        expires_at: if one.is_running() { one.expires_millis().map(iso_time) } else { None },
-        ended_at: one.ended_millis.map(iso_time),
-        open_for_millis: one.opened_millis.zip(one.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
-        branch: one.contents.as_ref().map(branch_json),
-        would_have_lost: one.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
-        tried: TriedJson { total: branch_activity_json(one.observed.total), indices: by_index.collect() },
+        reason: Some(rehearsal.detail.clone()).filter(|detail| !detail.is_empty()),
+        user: rehearsal.terms.user.clone(),
+        scheduled: rehearsal.is_scheduled,
+        started_at: iso_time(rehearsal.started_millis),
+        opened_in_millis: rehearsal.opened_millis.map(|opened| (opened - rehearsal.started_millis).max(0)),
+        expires_at: if rehearsal.is_running() { rehearsal.expires_millis().map(iso_time) } else { None },
+        ended_at: rehearsal.ended_millis.map(iso_time),
+        open_for_millis: rehearsal.opened_millis.zip(rehearsal.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
+        branch: rehearsal.contents.as_ref().map(branch_json),
+        would_have_lost: rehearsal.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
+        tried: TriedJson { total: branch_activity_json(rehearsal.observed.total), indices: by_index.collect() },
     }
 }
 
@@ -148,18 +154,23 @@ fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLos
         subject: if sees_all { subject.clone() } else { String::new() },
         reason: shown(reason),
     };
+
     let trials = |result: &TrialResult| RehearsalTrialsJson {
         tried_at: iso_time(result.at_millis),
         count: result.count,
         compared: result.is_compared,
         failed: result.failed.iter().map(failed).collect(),
     };
+
+    // A lag loses no acknowledged write if the standby is in sync.
+    let loses_acknowledged_writes = !assessment.is_lag_known
+        || ProblemKind::NotCovered.is_among(&assessment.problems)
+        || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete"));
+
     WouldHaveLostJson {
         at: iso_time(assessment.at_millis),
         leader_reachable: assessment.is_reachable,
-        acknowledged_writes: !assessment.is_lag_known
-            || ProblemKind::NotCovered.is_among(&assessment.problems)
-            || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
+        acknowledged_writes: loses_acknowledged_writes,
         lag_known: assessment.is_lag_known,
         lag_operations: assessment.lag_operations,
         lag_millis: assessment.lag_millis,

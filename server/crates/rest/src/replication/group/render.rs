@@ -28,11 +28,12 @@ pub(super) fn joined_json(Joined { resynced, retired, replaced }: Joined) -> Joi
 
 pub(super) fn group_json(group: &Group, members: Vec<String>) -> GroupJson {
     let (rule, options) = (&group.rule, &group.options);
-    let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    let non_empty_text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+
     let definition = GroupDefinitionJson {
-        leader_alias: given(&rule.leader_alias),
-        pattern: given(&rule.pattern),
-        follower_index_pattern: rule.follower_pattern.as_deref().and_then(given),
+        leader_alias: non_empty_text(&rule.leader_alias),
+        pattern: non_empty_text(&rule.pattern),
+        follower_index_pattern: rule.follower_pattern.as_deref().and_then(non_empty_text),
         rule: rule_options_json(rule),
         apply_delay: exact_time(options.apply_delay),
         synchronous: options.synchronous,
@@ -44,6 +45,7 @@ pub(super) fn group_json(group: &Group, members: Vec<String>) -> GroupJson {
         standby: options.standby.then_some(true),
         failover: options.failover.as_ref().map(failover_json),
     };
+
     GroupJson { head: group_head_json(group), paused: group.is_paused(), indices: members, definition }
 }
 
@@ -73,10 +75,11 @@ pub(super) fn group_status_json(status: &GroupStatus, two_leaders: Option<Vec<Sp
     };
     let has_details =
         details.progress.is_some() || details.retired.is_some() || details.missing.is_some() || details.suspect_overrides.is_some();
-    let of_index = |index: &ReplicationStatus| match group.is_followed() {
-        true => status_json(index, verbose),
-        false => bare_status_json(status.status),
+
+    let of_index = |index: &ReplicationStatus| {
+        if group.is_followed() { status_json(index, verbose) } else { bare_status_json(status.status) }
     };
+
     GroupStatusJson {
         head: group_head_json(group),
         status: status.status,
@@ -97,6 +100,7 @@ pub(super) fn group_status_json(status: &GroupStatus, two_leaders: Option<Vec<Sp
 fn group_progress_json(GroupStatus { group, progress, .. }: &GroupStatus) -> GroupProgressJson {
     let age_seconds = progress.age.map(|age| age.as_millis() as f64 / 1e3);
     let sources = |replacement: &Replacement| -> Vec<String> { replacement.sources.values().map(|source| source.index.clone()).collect() };
+
     GroupProgressJson {
         common: group.points.common().map(|common| CommonJson { moment: point_label_json(common), age_seconds }),
         waiting_for: non_empty(progress.waiting_for.clone()),
@@ -130,20 +134,22 @@ impl MomentsJson {
     pub(super) fn of(state: &ClusterState, group: &Group, verbose: bool) -> Self {
         let points = &group.points;
         let deletions = state.leader_deletions(group);
-        let local = |name: &str| group.rule.follower_of(name).unwrap_or_else(|| name.to_owned());
+        let follower_name = |name: &str| group.rule.follower_of(name).unwrap_or_else(|| name.to_owned());
         let checkpoints = |index: &IndexPosition| -> Vec<i64> { index.checkpoints.iter().map(|checkpoint| checkpoint.0).collect() };
-        let one = |(position, point): (usize, &Arc<ConsistentPoint>)| {
+
+        let moment_json = |(position, point): (usize, &Arc<ConsistentPoint>)| {
             let deleted = deletions.iter().filter(|deletion| deletion.position == position);
             MomentJson {
                 label: point_label_json(point),
                 common: Some(point.id) <= points.common,
                 released: Some(point.id) <= points.released,
-                before_deletion_of: non_empty(deleted.map(|deletion| local(deletion.name))),
+                before_deletion_of: non_empty(deleted.map(|deletion| follower_name(deletion.name))),
                 gap_from: point.gap_from_millis.map(iso_time),
-                indices: verbose.then(|| point.indices.values().map(|index| (local(&index.name), checkpoints(index))).collect()),
+                indices: verbose.then(|| point.indices.values().map(|index| (follower_name(&index.name), checkpoints(index))).collect()),
             }
         };
-        Self { name: group.name.clone(), points: points.kept.iter().enumerate().map(one).collect() }
+
+        Self { name: group.name.clone(), points: points.kept.iter().enumerate().map(moment_json).collect() }
     }
 }
 
@@ -164,11 +170,13 @@ fn way_back_json(plan: &Plan) -> WayBackJson {
         dropped_operations: cut.dropped_operations,
         node: cut.node.clone(),
     };
+
     let index = |cut: &IndexCut| IndexCutJson {
         dropped_operations: dropped(cut),
         saved_in: cut.saved_in.clone(),
         shards: cut.shards.iter().enumerate().map(shard).collect(),
     };
+
     WayBackJson {
         moment: plan.way_back.point,
         at: plan.at_millis.map(iso_time),

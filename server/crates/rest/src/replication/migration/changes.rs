@@ -51,6 +51,7 @@ impl ChangeJson {
     fn of((shard, change): (u32, Change)) -> Result<Self> {
         let source = change.source.map(RawValue::from_string).transpose();
         let source = source.map_err(|error| Error::Corrupt { reason: format!("the source of [{}] is not JSON: {error}", change.id) })?;
+
         Ok(Self {
             op: if source.is_some() { "index" } else { "delete" },
             _id: change.id,
@@ -74,7 +75,10 @@ fn only_field(call: &Call, name: &str) -> Result<Option<String>> {
     let mut found = None;
     if !call.body.is_empty() {
         for field in fields::of_object(&call.body, PARSER)? {
-            found = Some(if field.name == name { field.text()? } else { return Err(field.unknown()) });
+            if field.name != name {
+                return Err(field.unknown());
+            }
+            found = Some(field.text()?);
         }
     }
     Ok(found)
@@ -91,6 +95,7 @@ async fn read(app: App, call: Call) -> Result<Json<ChangesJson>> {
     if wait > WAIT_MAX {
         return Err(Error::illegal_argument(format!("[wait] must be at most [{}s]", WAIT_MAX.as_secs())));
     }
+
     let request = ReadRequest {
         index: call.value("index").to_owned(),
         consumer: call.params.get("consumer").map(str::to_owned),
@@ -98,6 +103,7 @@ async fn read(app: App, call: Call) -> Result<Json<ChangesJson>> {
         size: size.ok_or_else(|| Error::illegal_argument(format!("[size] must be between [1] and [{SIZE_MAX}]")))?,
         wait,
     };
+
     let found = changes::read(&app.services, &call.context, request).await?;
     let changes = found.changes.into_iter().map(ChangeJson::of).collect::<Result<_>>()?;
     Json::ok(&ChangesJson { changes, next: found.next, pending: found.pending })

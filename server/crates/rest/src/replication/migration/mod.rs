@@ -3,7 +3,7 @@
 pub(super) mod changes;
 pub(super) mod push;
 
-use self::push::keeps_versions;
+use push::keeps_versions;
 use crate::replication::request::CHANGE;
 use crate::framework::fields::{self, Field};
 use crate::framework::params::Params;
@@ -56,6 +56,7 @@ fn fields_of(call: &Call) -> Result<Vec<Field<'_>>> {
 fn selection(call: &Call) -> Result<Selection> {
     let mut selection =
         Selection { indices: vec!["*".into()], definitions: vec!["*".into()], skips_refused: false, accepts_filtered_source: false };
+
     let patterns = |field: &Field<'_>| serde_json::from_value::<Vec<String>>(field.value.clone()).map_err(|_| field.wrong_kind());
     for field in fields_of(call)? {
         match field.name.as_str() {
@@ -66,6 +67,7 @@ fn selection(call: &Call) -> Result<Selection> {
             _ => return Err(field.unknown()),
         }
     }
+
     Ok(selection)
 }
 
@@ -81,22 +83,21 @@ fn working(call: &Call) -> Context {
 async fn list(app: App, call: Call) -> Result<Json<MigrationsJson>> {
     let mut migrations = Vec::new();
     for alias in app.services.cluster.state().migrations.keys() {
-        migrations.extend(migrate::status(&app.services, &call.context, alias).await.ok().map(|status| MigrationJson::of(alias, status)));
+        if let Ok(status) = migrate::status(&app.services, &call.context, alias).await {
+            migrations.push(MigrationJson::of(alias, status));
+        }
     }
     Json::ok(&MigrationsJson { connections: tandem_bridge::aliases(&app.services.settings), migrations })
 }
 
 /// Answers the status, after the wait that the request asks for.
-async fn answer(app: &App, call: &Call, waits: bool) -> Result<Json<MigrationJson>> {
+async fn status_response(app: &App, call: &Call, waits: bool) -> Result<Json<MigrationJson>> {
     let alias = call.value("alias");
     if waits {
-        migrate::wait_until_settled(
-            &app.services,
-            &Context { deadline: clock::now() + call.context.timeout, ..call.context.clone() },
-            alias,
-        )
-        .await;
+        let waiting = Context { deadline: clock::now() + call.context.timeout, ..call.context.clone() };
+        migrate::wait_until_settled(&app.services, &waiting, alias).await;
     }
+
     Json::ok(&MigrationJson::of(alias, migrate::status(&app.services, &call.context, alias).await?))
 }
 
@@ -105,7 +106,7 @@ fn waits(call: &Call) -> Result<bool> {
 }
 
 async fn get(app: App, call: Call) -> Result<Json<MigrationJson>> {
-    answer(&app, &call, waits(&call)?).await
+    status_response(&app, &call, waits(&call)?).await
 }
 
 async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -126,8 +127,9 @@ async fn start(app: App, call: Call) -> Result<Json<MigrationPlanJson>> {
 }
 
 async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
-    let (waits, mut request) =
-        (waits(&call)?, CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false, overrides_rollback: false });
+    let waits = waits(&call)?;
+    let mut request = CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false, overrides_rollback: false };
+
     for field in fields_of(&call)? {
         match field.name.as_str() {
             "drain_timeout" => request.drain_timeout = drain_timeout(&field)?,
@@ -137,13 +139,15 @@ async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
             _ => return Err(field.unknown()),
         }
     }
+
     migrate::cutover(&app.services, &working(&call), call.value("alias"), request, policies::check).await?;
-    answer(&app, &call, waits).await
+    status_response(&app, &call, waits).await
 }
 
 async fn rollback(app: App, call: Call) -> Result<Json<MigrationJson>> {
     let waits = waits(&call)?;
     let mut request = RollbackRequest { drain_timeout: DRAIN_TIMEOUT, skips_refused: false };
+
     for field in fields_of(&call)? {
         match field.name.as_str() {
             "drain_timeout" => request.drain_timeout = drain_timeout(&field)?,
@@ -151,41 +155,57 @@ async fn rollback(app: App, call: Call) -> Result<Json<MigrationJson>> {
             _ => return Err(field.unknown()),
         }
     }
+
     migrate::rollback(&app.services, &working(&call), call.value("alias"), request).await?;
-    answer(&app, &call, waits).await
+    status_response(&app, &call, waits).await
 }
 
 async fn finish(app: App, call: Call) -> Result<Json<MigrationJson>> {
-    let (waits, mut is_forced) = (waits(&call)?, false);
+    let waits = waits(&call)?;
+    let mut is_forced = false;
     for field in fields_of(&call)? {
-        is_forced = if field.name == "force" { field.bool()? } else { return Err(field.unknown()) };
+        if field.name != "force" {
+            return Err(field.unknown());
+        }
+        is_forced = field.bool()?;
     }
+
     migrate::finish(&app.services, &working(&call), call.value("alias"), is_forced).await?;
-    answer(&app, &call, waits).await
+    status_response(&app, &call, waits).await
 }
 
 fn searches(call: &Call) -> Result<Vec<Search>> {
-    let one = |search: &Value| {
-        let is_known = search.as_object()?.keys().all(|key| key == "index" || key == "body");
-        let index = search["index"].as_str().filter(|index| is_known && !index.is_empty())?.to_owned();
-        Some(Search {
-            index,
-            body: search.get("body").map_or_else(|| Some(Value::Object(Map::new())), |body| body.is_object().then(|| body.clone()))?,
-        })
+    let read_search = |search: &Value| {
+        let has_only_known_keys = search.as_object()?.keys().all(|key| key == "index" || key == "body");
+        let index = search["index"].as_str()?;
+        if !has_only_known_keys || index.is_empty() {
+            return None;
+        }
+
+        let body = match search.get("body") {
+            None => Value::Object(Map::new()),
+            Some(body) if body.is_object() => body.clone(),
+            Some(_) => return None,
+        };
+        Some(Search { index: index.to_owned(), body })
     };
+
     let mut searches = None;
     for field in fields_of(call)? {
         if field.name != "searches" {
             return Err(field.unknown());
         }
-        searches = field.value.as_array().and_then(|searches| searches.iter().map(one).collect());
+        searches = field.value.as_array().and_then(|searches| searches.iter().map(read_search).collect());
     }
+
     searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body], and nothing else"))
 }
 
 async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> {
     let (searches, alias, context) = (searches(&call)?, call.value("alias").to_owned(), call.context.clone());
     let app = &app;
+
+    // This cluster's side of each comparison goes through the handler of `_search`, as a client's would.
     let here = |Search { index, body }| {
         let (values, context, permit) = ([("index", index)].into(), call.context.clone(), call.permit.split());
         async move {
@@ -194,8 +214,9 @@ async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> 
         }
     };
     let compared = Box::pin(compare::compare(&app.services, &context, &alias, &searches, here)).await?;
-    let different = compared.iter().filter(|one| one.difference.is_some()).count();
-    let close = compared.iter().filter(|one| one.unequal_estimate.is_some()).count();
+
+    let different = compared.iter().filter(|search| search.difference.is_some()).count();
+    let close = compared.iter().filter(|search| search.unequal_estimate.is_some()).count();
     Json::ok(&ComparisonJson {
         same: compared.len() - different - close,
         close,
@@ -222,6 +243,7 @@ impl MigrationPlanJson {
         let count = |verdict: Verdict| items.iter().filter(|item| item.verdict == verdict).count();
         let [same, translated, without_effect, refused] =
             [Verdict::Same, Verdict::Translated, Verdict::WithoutEffect, Verdict::Refused].map(count);
+
         let (items, left_behind) =
             (items.into_iter().map(PlanItemJson::of).collect(), left_behind.into_iter().map(LeftBehindJson::of).collect());
         Self { server, same, translated, without_effect, refused, items, left_behind, warnings }
@@ -302,6 +324,7 @@ impl MigrationJson {
     fn of(alias: &str, Status { migration, indices, time_left }: Status) -> Self {
         let refused = migration.ledger.refused.iter();
         let warnings: Vec<String> = refused.map(|(subject, reason)| format!("the old cluster has refused {subject}: {reason}")).collect();
+
         Self {
             alias: alias.to_owned(),
             phase: migration.phase,
@@ -347,6 +370,7 @@ impl MigratedIndexJson {
             delete_lag_millis,
             pending_operations,
         } = status;
+
         Self { index, state, reason, copied_documents, total_documents, write_lag_millis, delete_lag_millis, pending_operations }
     }
 }

@@ -36,9 +36,10 @@ pub(crate) fn keeps_versions(field: &Field<'_>) -> Result<bool> {
     }
 }
 
-fn read(call: &Call) -> Result<PushRequest> {
+fn read_request(call: &Call) -> Result<PushRequest> {
     let target = call.value("index").to_owned();
     let mut request = PushRequest { alias: String::new(), target, start: Start::Snapshot, keeps_versions: false, fences: false };
+
     for field in required_fields_for(call, "push", "request body is required")? {
         match field.name.as_str() {
             "target_alias" => request.alias = field.text()?,
@@ -48,27 +49,31 @@ fn read(call: &Call) -> Result<PushRequest> {
             _ => return Err(field.unknown()),
         }
     }
+
     if request.alias.is_empty() { Err(Error::invalid_request("target_alias is missing")) } else { Ok(request) }
 }
 
 async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    let request = read(&call)?;
+    let request = read_request(&call)?;
     push::put(&app.services, &call.context, call.value("index"), &request).await?;
     Json::acknowledged()
 }
 
 async fn status(app: App, call: Call) -> Result<Json<PushJson>> {
     let (push, shards) = push::status(&app.services, &call.context, call.value("index")).await?;
+
     let status = match &push.paused {
         Some(_) => "PAUSED",
         None if shards.iter().any(|shard| shard.position.snapshot.is_some()) => "BOOTSTRAPPING",
         None => "SYNCING",
     };
-    let one = |(number, shard): (usize, &ShardPush)| ShardPushJson {
+
+    let shard_json = |(number, shard): (usize, &ShardPush)| ShardPushJson {
         shard: number,
         checkpoint: shard.position.snapshot.unwrap_or(shard.position.next) - 1,
         pending: shard.pending,
     };
+
     Json::ok(&PushJson {
         status,
         target_alias: push.alias.clone(),
@@ -77,7 +82,7 @@ async fn status(app: App, call: Call) -> Result<Json<PushJson>> {
         detects_other_writers: !push.offsets.is_empty(),
         stops_other_writers: push::stops_other_writers(&push),
         pending: shards.iter().map(|shard| shard.pending).sum(),
-        shards: shards.iter().enumerate().map(one).collect(),
+        shards: shards.iter().enumerate().map(shard_json).collect(),
         reason: push.paused.clone().or_else(|| shards.iter().find_map(|shard| shard.failure.clone())),
     })
 }

@@ -23,6 +23,7 @@ pub(crate) fn routes() -> Vec<Route> {
 async fn introduce(app: App, call: Call) -> Result<Json<IntroductionJson>> {
     let Introduction { cluster_name, cluster_uuid, seeds, authority, without_standby, asynchronous, facts } =
         protect::introduce(&app.services, &call.context).await?;
+
     let without_standby = without_standby.map(|choice| choice.as_str().to_owned());
     let facts = serde_json::to_value(facts).map_err(|error| Error::internal(error.to_string()))?;
     Json::ok(&IntroductionJson { cluster_name, cluster_uuid, seeds, authority, without_standby, asynchronous: Some(asynchronous), facts })
@@ -31,6 +32,7 @@ async fn introduce(app: App, call: Call) -> Result<Json<IntroductionJson>> {
 async fn share(app: App, call: Call) -> Result<Json<ProtectionShareJson>> {
     let request: Request = serde_json::from_value(call.required_json()?)
         .map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))?;
+
     let context = Context { deadline: clock::now() + SHARE_MAX, ..call.context.clone() };
     let dry_run = call.params.bool("dry_run", false)?;
     let share = if dry_run {
@@ -38,5 +40,6 @@ async fn share(app: App, call: Call) -> Result<Json<ProtectionShareJson>> {
     } else {
         protect::apply(&app.services, &context, request).await?
     };
+
     Json::ok(&share)
 }

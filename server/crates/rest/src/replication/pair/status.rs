@@ -24,13 +24,16 @@ async fn status(app: App, call: Call) -> Result<Json<ProtectionStatus>> {
 pub(crate) async fn metrics(services: &CcrServices) -> String {
     let status = pair_status::last_polled(services).await;
     let mut text = String::new();
+
     let states = status.iter().flat_map(|status| {
         ProtectionState::ALL.iter().map(|state| (labels(&[("state", state.as_str())]), u8::from(*state == status.state).to_string()))
     });
     write_series(&mut text, "tandem_protection_state", "gauge", "1 for the state that the pair is in.", states);
+
     let kinds: BTreeSet<&str> = status.iter().flat_map(|status| &status.problems).map(|problem| problem.kind.as_str()).collect();
     let problems = kinds.into_iter().map(|kind| (labels(&[("kind", kind)]), "1".to_owned()));
     write_series(&mut text, "tandem_protection_problem", "gauge", "1 for each kind of problem that the pair has.", problems);
+
     let seconds = status.iter().map(|status| match status.data_loss.extent {
         LossExtent::None | LossExtent::Bounded => (String::new(), status.data_loss.seconds.unwrap_or(0.0).to_string()),
         LossExtent::Unknown | LossExtent::All => (String::new(), "+Inf".to_owned()),
@@ -42,5 +45,6 @@ pub(crate) async fn metrics(services: &CcrServices) -> String {
         "The seconds of writes that would be lost with the leader.",
         seconds,
     );
+
     text
 }

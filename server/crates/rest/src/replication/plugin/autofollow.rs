@@ -96,6 +96,7 @@ pub(crate) fn read_field(field: &Field<'_>, request: &mut RuleRequest) -> Result
         ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind()),
         _ => return Err(field.unknown()),
     }
+
     Ok(())
 }
 
@@ -110,10 +111,11 @@ pub(super) fn excludes(filters: &Map<String, Value>) -> Result<Vec<String>> {
 /// Reads a name or a list of names.
 pub(crate) fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
     let wrong = || Error::XContentParse { reason: format!("[{field}] must be a list of names or patterns"), cause: None };
+
     match value {
         None | Some(Value::Null) => Ok(Vec::new()),
-        Some(Value::String(one)) => Ok(vec![one.clone()]),
-        Some(Value::Array(several)) => several.iter().map(|one| one.as_str().map(str::to_owned).ok_or_else(wrong)).collect(),
+        Some(Value::String(name)) => Ok(vec![name.clone()]),
+        Some(Value::Array(names)) => names.iter().map(|name| name.as_str().map(str::to_owned).ok_or_else(wrong)).collect(),
         Some(_) => Err(wrong()),
     }
 }
@@ -131,6 +133,7 @@ fn rule_json(rule: &FollowRule) -> RuleJson {
 
 pub(crate) fn rule_options_json(rule: &FollowRule) -> RuleOptionsJson {
     let roles = |UseRoles { leader, follower }: UseRoles| RolesJson { leader_cluster_role: leader, follower_cluster_role: follower };
+
     RuleOptionsJson {
         filters: non_empty(rule.excludes.clone()).map(|exclude_index: Vec<String>| FiltersJson { exclude_index }),
         settings: rule.settings.to_flat_json(),

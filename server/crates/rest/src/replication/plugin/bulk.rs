@@ -74,16 +74,17 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn begin(app: App, call: Call, verb: Verb) -> Result<Json<BulkBegunJson>> {
-    let request = match read(&call) {
+    let request = match read_request(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
+
     let task = bulk::begin(&app.services, &call.context, verb, request).await?;
     call.context.audit.mark_background();
     Json::ok(&BulkBegunJson { acknowledged: true, task_id: format!("{}:{}", task.node, task.id) })
 }
 
-fn read(call: &Call) -> Result<BulkRequest> {
+fn read_request(call: &Call) -> Result<BulkRequest> {
     let mut request = BulkRequest::default();
     for field in required_fields_for(call, PARSER, "request body or source parameter is required")? {
         match (field.name.as_str(), &field.value) {
@@ -95,6 +96,7 @@ fn read(call: &Call) -> Result<BulkRequest> {
             _ => return Err(field.unknown()),
         }
     }
+
     Ok(request)
 }
 
@@ -121,15 +123,18 @@ async fn task_cancel(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 }
 
 fn bulk_task_json(status: BulkStatus) -> BulkTaskJson {
+    let num_failed = status.failed.len();
+    let failed_indices = status.failed.into_iter().map(|(index, failure_reason)| FailedIndexJson { index, failure_reason }).collect();
+
     BulkTaskJson {
         operation_type: status.operation_type,
         pattern: status.pattern,
         start_time: status.start_time,
         num_success: status.succeeded,
-        num_failed: status.failed.len(),
+        num_failed,
         num_pending: status.pending,
         num_cancelled: status.cancelled,
-        failed_indices: status.failed.into_iter().map(|(index, failure_reason)| FailedIndexJson { index, failure_reason }).collect(),
+        failed_indices,
     }
 }
 
@@ -139,8 +144,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_bulk_body_is_parsed_strictly_except_for_its_filters() {
-        let request = read(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
+        let request = read_request(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
         assert_eq!((request.pattern.as_deref(), request.excludes), (Some("a*"), vec!["a1".to_owned()]));
-        assert_eq!(read(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(), "[1:2] [BulkReplicationRequestParser] unknown field [x]");
+        assert_eq!(read_request(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(), "[1:2] [BulkReplicationRequestParser] unknown field [x]");
     }
 }

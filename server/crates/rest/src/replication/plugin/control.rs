@@ -76,48 +76,56 @@ async fn start(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
 async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     const PARSER: &str = "StopReplicationRequestParser";
+
+    // The body may be there, but has no fields.
     match optional_fields(&call, PARSER) {
         Ok(fields) => fields.first().map_or(Ok(()), |field| Err(field.unknown()))?,
         Err(error) => return unread(error),
     }
+
     let index = call.value("index");
     if index.is_empty() {
         return Err(Error::Replication { reason: "Error deleting replication metadata".into() });
     }
+
     streams::stop(&app.services, &call.context, index).await?;
     Json::acknowledged()
 }
 
 async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     const PARSER: &str = "PauseReplicationRequestParser";
-    let mut reason = None;
-    let given = match optional_fields(&call, PARSER) {
-        Ok(given) => given,
+    let fields = match optional_fields(&call, PARSER) {
+        Ok(fields) => fields,
         Err(error) => return unread(error),
     };
-    for field in given {
+
+    let mut reason = None;
+    for field in fields {
         match field.name.as_str() {
             "reason" => reason = Some(field.text()?),
             _ => return Err(field.unknown()),
         }
     }
+
     streams::pause(&app.services, &call.context, call.value("index"), reason).await?;
     Json::acknowledged()
 }
 
 async fn resume(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     const PARSER: &str = "ResumeReplicationRequestParser";
-    let mut force = false;
-    let given = match optional_fields(&call, PARSER) {
-        Ok(given) => given,
+    let fields = match optional_fields(&call, PARSER) {
+        Ok(fields) => fields,
         Err(error) => return unread(error),
     };
-    for field in given {
+
+    let mut force = false;
+    for field in fields {
         match field.name.as_str() {
             "force_resume" => force = field.bool()?,
             _ => return Err(field.unknown()),
         }
     }
+
     streams::resume(&app.services, &call.context, call.value("index"), force).await?;
     Json::acknowledged()
 }
@@ -126,18 +134,21 @@ async fn update(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     if call.body.is_empty() {
         return Err(Error::parse("request body is required"));
     }
+
     let body = match text::parse(&call.body) {
         Ok(body) => body,
         Err(error) => return unread(error),
     };
+
     // The settings are at the top level or under `settings`. In the second case, other keys are ignored.
-    let inner = match &body {
+    let settings = match &body {
         Value::Object(fields) => fields.get("settings").filter(|inner| inner.is_object()).unwrap_or(&body),
         // An empty array means no settings.
         Value::Array(items) if items.is_empty() => &Value::Null,
         _ => return Err(Error::XContentParse { reason: "settings must be an object".into(), cause: None }),
     };
-    api::update(&app.services.cluster, &call.context, call.value("index"), Settings::from_json(inner)?).await?;
+
+    api::update(&app.services.cluster, &call.context, call.value("index"), Settings::from_json(settings)?).await?;
     Json::acknowledged()
 }
 
@@ -156,6 +167,7 @@ fn start_request(call: &Call) -> Result<StartRequest> {
         wait_for_restore: call.params.bool("wait_for_restore", false)?,
         ..StartRequest::default()
     };
+
     for field in required_fields(call, PARSER)? {
         match (field.name.as_str(), &field.value) {
             ("leader_alias", _) => request.leader_alias = Some(field.text()?),
@@ -167,6 +179,7 @@ fn start_request(call: &Call) -> Result<StartRequest> {
             _ => return Err(field.unknown()),
         }
     }
+
     Ok(request)
 }
 

@@ -34,6 +34,7 @@ pub(crate) fn routes() -> Vec<Route> {
 async fn list(app: App, call: Call) -> Result<Json<FollowersJson>> {
     let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
     let found = followers::list(&app.services, &call.context, &call.indices(options)?).await?;
+
     let indices = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect())).collect();
     Json::ok(&FollowersJson { indices })
 }
@@ -43,7 +44,9 @@ async fn forget(app: App, call: Call) -> Result<Json<ForgottenJson>> {
         Ok(fields) => fields,
         Err(error) => return unread(error),
     };
-    let (mut cluster, mut index) = (None, None);
+
+    let mut cluster = None;
+    let mut index = None;
     for field in fields {
         match field.name.as_str() {
             "follower_cluster" => cluster = Some(field.text()?),
@@ -51,9 +54,11 @@ async fn forget(app: App, call: Call) -> Result<Json<ForgottenJson>> {
             _ => return Err(field.unknown()),
         }
     }
+
     let (Some(cluster), Some(index)) = (cluster, index) else {
         return Err(Error::invalid_request("follower_cluster and follower_index are required"));
     };
+
     let forgotten = followers::forget(&app.services, &call.context, call.value("index"), &cluster, &index).await?;
     Json::ok(&ForgottenJson { acknowledged: true, leases: forgotten })
 }
@@ -65,12 +70,15 @@ struct ForgottenJson {
 }
 
 fn follower_json(follower: &Follower) -> FollowerJson {
+    let retained_operations = follower.shards.iter().map(|shard| shard.operations).sum();
+    let retained_bytes = follower.shards.iter().map(|shard| shard.bytes).sum();
+
     FollowerJson {
         follower_cluster: follower.cluster_name.clone(),
         follower_cluster_uuid: follower.cluster_uuid.clone(),
         follower_index: follower.index.clone(),
-        retained_operations: follower.shards.iter().map(|shard| shard.operations).sum(),
-        retained_bytes: follower.shards.iter().map(|shard| shard.bytes).sum(),
+        retained_operations,
+        retained_bytes,
         shards: follower.shards.iter().map(retained_json).collect(),
         tandem: follower.synchronous.as_ref().map(|status| OwnFollowerJson { synchronous: awaited_json(status) }),
     }

@@ -27,10 +27,13 @@ pub(super) fn confirmed_json(state: &SynchronousState, shards: &[(u32, i64)]) ->
 }
 
 pub(super) fn awaited_json(status: &PartStatus) -> AwaitedJson {
+    let state = SynchronousState::new(status.part.state, Some(status.part.since_millis));
     let shards: Vec<(u32, i64)> = status.shards.iter().map(|&(shard, confirmed, _)| (shard, confirmed)).collect();
+    let unconfirmed_operations = status.shards.iter().map(|&(_, confirmed, last)| (last - confirmed).max(0)).sum();
+
     AwaitedJson {
-        confirmed: confirmed_json(&SynchronousState::new(status.part.state, Some(status.part.since_millis)), &shards),
-        unconfirmed_operations: status.shards.iter().map(|&(_, confirmed, last)| (last - confirmed).max(0)).sum(),
+        confirmed: confirmed_json(&state, &shards),
+        unconfirmed_operations,
         connected: status.is_connected,
         waiting_writes: status.waits.waiting,
         alone_after: limit_text(status.alone_after),

@@ -40,28 +40,33 @@ pub(crate) struct PersistentTasksJson {
 impl PersistentTasksJson {
     pub(crate) fn of(state: &ClusterState, manager: Option<&NodeId>) -> Self {
         let running = state.replications.iter().filter(|(_, entry)| entry.is_running());
-        let mut tasks: Vec<PersistentTaskJson> = running.flat_map(|(index, entry)| of_index(state, index, entry)).collect();
-        tasks.extend(state.follow_rules.iter().filter(|(_, rule)| !rule.paused).map(|(key, rule)| {
+        let mut tasks: Vec<PersistentTaskJson> = running.flat_map(|(index, entry)| index_tasks(state, index, entry)).collect();
+
+        for (key, rule) in state.follow_rules.iter().filter(|(_, rule)| !rule.paused) {
             let params = TaskParamsJson::Rule { leader_cluster: rule.leader_alias.clone(), pattern_name: rule.name.clone() };
-            PersistentTaskJson::of(PersistentTask::Rule(key), params, None, manager)
-        }));
+            tasks.push(PersistentTaskJson::of(PersistentTask::Rule(key), params, None, manager));
+        }
+
         Self { last_allocation_id: tasks.iter().map(|task| task.allocation_id).max().unwrap_or(0), tasks }
     }
 }
 
 /// Returns the task of a follower index and, after its bootstrap, the tasks of its shards.
-fn of_index(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Vec<PersistentTaskJson> {
-    let whole = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.all_shards_have_started());
+fn index_tasks(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Vec<PersistentTaskJson> {
+    let bootstrapped = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.all_shards_have_started());
     let node = |shard| state.primary(&entry.follower_uuid, shard).and_then(|copy| copy.node.as_ref());
     let (leader, leader_uuid) = (&entry.leader_index, &entry.leader_uuid);
+
     let params = TaskParamsJson::Index {
         leader_alias: entry.leader_alias.clone(),
         leader_index: LeaderIndexJson { index_name: leader.clone(), index_uuid: leader_uuid.to_string() },
         follower_index: name.to_owned(),
     };
-    let phase = if whole.is_some() { "MONITORING" } else { "RESTORING" };
+    let phase = if bootstrapped.is_some() { "MONITORING" } else { "RESTORING" };
     let mut tasks = vec![PersistentTaskJson::of(PersistentTask::Index(name), params, Some(phase), node(0))];
-    tasks.extend((0..whole.map_or(0, |index| index.number_of_shards())).map(|shard| {
+
+    let shard_count = bootstrapped.map_or(0, |index| index.number_of_shards());
+    for shard in 0..shard_count {
         let params = TaskParamsJson::Shard {
             leader_alias: entry.leader_alias.clone(),
             leader_shard: format!("[{leader}][{shard}]"),
@@ -69,8 +74,8 @@ fn of_index(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Vec<P
             follower_shard: format!("[{name}][{shard}]"),
             follower_index_uuid: entry.follower_uuid.to_string(),
         };
-        PersistentTaskJson::of(PersistentTask::Shard(name, shard), params, Some("FOLLOWING"), node(shard))
-    }));
+        tasks.push(PersistentTaskJson::of(PersistentTask::Shard(name, shard), params, Some("FOLLOWING"), node(shard)));
+        }
     tasks
 }
 
@@ -118,6 +123,7 @@ impl PersistentTaskJson {
     fn of(task: PersistentTask<'_>, params: TaskParamsJson, state: Option<&'static str>, node: Option<&NodeId>) -> Self {
         let body = TaskBodyJson { params, state: state.map(|state| TaskStateJson { state }) };
         let explanation = if node.is_some() { "" } else { "No active shard found" };
+
         Self {
             id: task.id(),
             task: Named::from([(task.action().to_owned(), body)]),

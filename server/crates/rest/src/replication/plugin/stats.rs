@@ -116,6 +116,7 @@ impl FollowerStatsJson {
     fn of(stats: &FollowerStatsResponse) -> Self {
         let total = sum(&stats.indices);
         let (syncing, bootstrapping) = (stats.count(FollowerState::Syncing), stats.count(FollowerState::Bootstrapping));
+
         Self {
             num_syncing_indices: syncing,
             num_bootstrapping_indices: bootstrapping,
@@ -159,7 +160,7 @@ impl FollowerCountersJson {
 }
 
 fn autofollow_stats_json(rules: &[(FollowRule, RuleStats)]) -> AutofollowStatsJson {
-    let one = |(rule, stats): &(FollowRule, RuleStats)| RuleStatsJson {
+    let rule_json = |(rule, stats): &(FollowRule, RuleStats)| RuleStatsJson {
         name: rule.name.clone(),
         pattern: rule.pattern.clone(),
         leader_alias: rule.leader_alias.clone(),
@@ -167,12 +168,14 @@ fn autofollow_stats_json(rules: &[(FollowRule, RuleStats)]) -> AutofollowStatsJs
         last_execution_time: stats.looked_millis,
         tandem: own_rule_stats_json(rule, stats),
     };
+
     let all: Vec<&RuleStats> = rules.iter().map(|(_, stats)| stats).collect();
-    AutofollowStatsJson { total: rule_counters_json(&all), autofollow_stats: rules.iter().map(one).collect() }
+    AutofollowStatsJson { total: rule_counters_json(&all), autofollow_stats: rules.iter().map(rule_json).collect() }
 }
 
 fn rule_counters_json(rules: &[&RuleStats]) -> RuleCountersJson {
     let failed_indices: Vec<String> = rules.iter().flat_map(|stats| stats.failed_indices()).map(str::to_owned).collect();
+
     RuleCountersJson {
         num_success_start_replication: rules.iter().map(|stats| stats.started).sum(),
         num_failed_start_replication: failed_indices.len(),
@@ -188,8 +191,9 @@ fn own_rule_stats_json(rule: &FollowRule, stats: &RuleStats) -> OwnRuleStatsJson
         reason: attempt.failure.as_ref().map(ToString::to_string),
         next_attempt_millis: (attempt.retry_millis > 0).then_some(attempt.retry_millis),
     };
+
     OwnRuleStatsJson {
-        indices: stats.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect(),
+        indices: stats.attempts.iter().map(|(name, last)| (name.clone(), attempt(last))).collect(),
         paused: rule.paused.then_some(true),
         template_failure: stats.template_failure.as_ref().map(ToString::to_string),
         leader_failure: stats.leader_failure.as_ref().map(ToString::to_string),

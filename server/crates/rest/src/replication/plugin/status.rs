@@ -34,10 +34,12 @@ async fn status(app: App, call: Call) -> Result<Json<StatusJson>> {
     if index.is_empty() {
         return Err(Error::invalid_request("Index name must be specified to obtain replication status"));
     }
+
     let verbose = call.params.bool("verbose", false)?;
     let index = streams::shown(&app.services.cluster.state(), index);
     let status = api::status(&app.services, &call.context, &index).await?;
     let mut body = status_json(&status, verbose);
+
     // The plain answer for a halted follower has exactly the keys of the plugin.
     body.tandem.take_if(|own| !verbose && has_only_protection(own));
     if let Some(splits) = two_leaders_of_index(&app, &call, &index) {
@@ -74,6 +76,7 @@ pub(crate) fn status_json(status: &ReplicationStatus, verbose: bool) -> StatusJs
             shard_replication_details: has_shards.then(|| details.shards.iter().map(shard_status_json).collect()),
         }
     });
+
     let tandem = status.details.as_ref().map(|details| own_status_json(status.status, details));
     let tandem = tandem.filter(|own| own.protection.is_some() || !has_only_protection(own));
     StatusJson { status: follower_state(status.status), details, tandem }
@@ -93,12 +96,14 @@ fn follower_state(state: FollowerState) -> ReplicationState {
 fn own_status_json(state: FollowerState, details: &StatusDetails) -> OwnStatusJson {
     let mut contact = details.lag.map(|lag| contact_json(lag, &leaders_of(details)));
     let mut last_failure = if details.deltas.is_empty() { None } else { failure_of(details) };
+
     // The failure of a delta resync takes the place of that of a syncing shard, which has the same key.
-    if let Some(of_syncing) = contact.as_mut().and_then(|contact| contact.last_failure.as_mut())
-        && let Some(of_resync) = last_failure.take()
+    if let Some(syncing_failure) = contact.as_mut().and_then(|contact| contact.last_failure.as_mut())
+        && let Some(resync_failure) = last_failure.take()
     {
-        *of_syncing = of_resync;
+        *syncing_failure = resync_failure;
     }
+
     let unplaced = |copy: &Unplaced| UnplacedJson { shard: copy.shard, primary: copy.primary, reason: copy.reason.clone() };
     OwnStatusJson {
         contact,
@@ -172,11 +177,14 @@ fn rate_json(bootstrap: BootstrapDetails) -> RateJson {
 }
 
 fn contact_json(Lag { operations, bytes, seconds }: Lag, leaders: &[&LeaderContact]) -> ContactJson {
+    let is_reachable = leaders.iter().all(|leader| leader.is_reachable);
+    let failures = leaders.iter().filter_map(|leader| Some((leader.failure.as_ref()?, leader.failed_millis)));
+
     ContactJson {
         lag: LagJson { operations, bytes, seconds },
-        leader: if leaders.iter().all(|leader| leader.is_reachable) { Reachability::Reachable } else { Reachability::Unreachable },
+        leader: if is_reachable { Reachability::Reachable } else { Reachability::Unreachable },
         last_answer_millis: leaders.iter().filter_map(|leader| leader.answered_millis).min(),
-        last_failure: most_recent(leaders.iter().filter_map(|leader| Some((leader.failure.as_ref()?, leader.failed_millis)))),
+        last_failure: most_recent(failures),
     }
 }
 
@@ -185,6 +193,7 @@ fn delta_json(deltas: &BTreeMap<u32, ShardDelta>) -> Option<DeltaJson> {
         ShardDelta::Wanted { .. } => ShardDeltaJson { shard: *number, state: ResyncState::Running, outcome: None },
         ShardDelta::Done(outcome) => finished_delta_json(*number, outcome),
     };
+
     let is_done = deltas.values().all(|delta| delta.wanted().is_none());
     Some(DeltaJson { state: if is_done { ResyncState::Done } else { ResyncState::Running }, shards: non_empty(deltas.iter().map(shard))? })
 }
@@ -193,6 +202,7 @@ pub(crate) fn finished_delta_json(shard: u32, outcome: &DeltaOutcome) -> ShardDe
     let DeltaOutcome { shared, checkpoint, dropped, brought_back, removed, fetched, added, bytes_moved, bytes_total, .. } = *outcome;
     let documents = DeltaDocumentsJson { dropped, brought_back, removed, fetched, added };
     let (node, saved) = (outcome.node.clone(), outcome.saved.clone());
+
     ShardDeltaJson {
         shard,
         state: ResyncState::Done,

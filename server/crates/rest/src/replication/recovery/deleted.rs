@@ -24,7 +24,9 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
-    let (state, found) = (app.services.cluster.state(), deleted::list(&app.services, &call.context).await);
+    let state = app.services.cluster.state();
+    let found = deleted::list(&app.services, &call.context).await;
+
     let head = |id: &str, kind: &str, name: &str, at_millis: i64| DeletedJson {
         id: id.to_owned(),
         r#type: kind.to_owned(),
@@ -36,18 +38,21 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
         deletion: None,
         warning: None,
     };
+
     let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| DeletedJson {
         expires_at: state.expiry_of_index(retired).map(iso_time),
         index: Some(DeletedIndexJson { aliases: retired.aliases.keys().cloned().collect(), size_in_bytes: *bytes }),
         warning: retired.warning().map(str::to_owned),
         ..head(id.as_str(), "index", &retired.index, retired.at_millis)
     };
-    let definition = |one: &Arc<DeletedDefinition>| DeletedJson {
-        expires_at: if one.is_lost { None } else { state.expiry_of(one.at_millis).map(iso_time) },
-        replaced: Some(one.is_replaced),
-        deletion: one.definition.text.is_none().then_some(true),
-        ..head(&one.id, &one.definition.kind, &one.definition.name, one.at_millis)
+
+    let definition = |kept: &Arc<DeletedDefinition>| DeletedJson {
+        expires_at: if kept.is_lost { None } else { state.expiry_of(kept.at_millis).map(iso_time) },
+        replaced: Some(kept.is_replaced),
+        deletion: kept.definition.text.is_none().then_some(true),
+        ..head(&kept.id, &kept.definition.kind, &kept.definition.name, kept.at_millis)
     };
+
     Json::ok(&DeletedListJson { deleted: found.indices.iter().map(index).chain(found.definitions.iter().map(definition)).collect() })
 }
 
@@ -57,6 +62,7 @@ async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
             "the body may only have the texts [index] and [if_digest], and the booleans [include_aliases] and [overwrite]",
         )
     };
+
     let mut request = RestoreRequest::default();
     for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
         match (key.as_str(), value) {
@@ -67,6 +73,7 @@ async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
             _ => return Err(wrong()),
         }
     }
+
     let (kind, name) = deleted::restore(&app.services, &call.context, call.value("id"), request).await?;
     Json::ok(&UndeletedJson { acknowledged: true, r#type: kind, name })
 }

@@ -8,6 +8,7 @@ use tandem_following::{CcrServices, retired};
 pub(crate) async fn render(services: &CcrServices, context: &Context) -> String {
     let state = services.cluster.state();
     let indices = retired::with_sizes(services, context, &state, state.retired.iter().collect()).await;
+
     let mut text = String::new();
     for (name, expires, help) in [
         ("tandem_replication_retired_bytes", false, "The size of the primaries of retired indices, which stay until they are purged."),

@@ -1,5 +1,6 @@
 //! Failover: `_promote` makes followers writable.
 
+use crate::replication::migration::push::keeps_versions;
 use crate::replication::request::{required_fields_for, unread};
 use crate::replication::plugin::sections::synchronous_json;
 use crate::framework::routes::Route;
@@ -31,26 +32,32 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn promote(app: App, call: Call) -> Result<Json<PromotionJson>> {
-    let request = match read(&call) {
+    let request = match read_request(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
+
     if call.params.bool("dry_run", false)? {
-        let (planned, state) = (promote::dry_run(&app.services, &call.context, request).await?, app.services.cluster.state());
-        let aliases: BTreeSet<&String> = planned.iter().filter_map(|one| Some(&state.replications.get(&one.index)?.leader_alias)).collect();
+        let planned = promote::dry_run(&app.services, &call.context, request).await?;
+
+        // A dry run also tells what the indices of each leader would lack.
+        let state = app.services.cluster.state();
+        let aliases: BTreeSet<&String> = planned.iter().filter_map(|promoted| Some(&state.replications.get(&promoted.index)?.leader_alias)).collect();
         let mut missing = Vec::new();
         for alias in aliases {
             missing.extend(readiness::missing_after_promotion(&app.services, &call.context, alias, None).await);
         }
         return Json::ok(&into_dry_run(promotion_json(&planned), missing));
     }
+
     let promoted = promote::promote(&app.services, &call.context, request).await?;
     Json::ok(&promotion_json(&promoted))
 }
 
-fn read(call: &Call) -> Result<PromoteRequest> {
+fn read_request(call: &Call) -> Result<PromoteRequest> {
     let drain_timeout = call.params.time("drain_timeout")?.unwrap_or(DRAIN);
     let mut request = PromoteRequest { drain_timeout, ..PromoteRequest::default() };
+
     for field in required_fields_for(call, PARSER, "request body or source parameter is required")? {
         match (field.name.as_str(), &field.value) {
             ("pattern", _) => request.pattern = Some(field.text()?),
@@ -60,16 +67,17 @@ fn read(call: &Call) -> Result<PromoteRequest> {
             }
             ("indices", _) => return Err(field.wrong_kind()),
             ("push_back", _) => request.pushes_back = field.bool()?,
-            ("versions", _) => request.keeps_versions = crate::replication::migration::push::keeps_versions(&field)?,
+            ("versions", _) => request.keeps_versions = keeps_versions(&field)?,
             _ => return Err(field.unknown()),
         }
     }
+
     Ok(request)
 }
 
 pub(crate) fn promotion_json(promoted: &[Promoted]) -> PromotionJson {
-    let indices = promoted.iter().map(|one| (one.index.clone(), promoted_json(one))).collect();
-    let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
+    let indices = promoted.iter().map(|promoted| (promoted.index.clone(), promoted_json(one))).collect();
+    let failed = promoted.iter().filter(|promoted| promoted.failure.is_some()).count();
     PromotionJson { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices, dry_run: None, will_be_missing: None }
 }
 
@@ -79,22 +87,23 @@ pub(crate) fn into_dry_run(mut report: PromotionJson, missing: Vec<String>) -> P
     PromotionJson { promoted: 0, dry_run: Some(true), will_be_missing: Some(missing), ..report }
 }
 
-fn promoted_json(one: &Promoted) -> PromotedJson {
+fn promoted_json(promoted: &Promoted) -> PromotedJson {
     let shard = |shard: &PromotedShard| PromotedShardJson {
         shard_id: shard.shard_id.clone(),
         leader_checkpoint: shard.leader_checkpoint,
         follower_checkpoint: shard.follower_checkpoint,
-        missing_operations: Some(shard.missing()).filter(|missing| *missing > 0 || one.warning.is_none()),
+        missing_operations: Some(shard.missing()).filter(|missing| *missing > 0 || promoted.warning.is_none()),
         missing_from_seq_no: (shard.missing() > 0).then(|| shard.follower_checkpoint + 1),
     };
+
     PromotedJson {
-        promoted: one.failure.is_none(),
-        leader: if one.leader_answered { Reachability::Reachable } else { Reachability::Unreachable },
-        shards: one.shards.iter().map(shard).collect(),
-        lacks: (one.lacks != Lacks::default()).then(|| lacks_json(one.lacks.clone())),
-        synchronous: one.synchronous.as_ref().map(synchronous_json),
-        warning: one.warning.clone(),
-        error: one.failure.as_ref().map(error_json),
+        promoted: promoted.failure.is_none(),
+        leader: if promoted.leader_answered { Reachability::Reachable } else { Reachability::Unreachable },
+        shards: promoted.shards.iter().map(shard).collect(),
+        lacks: (promoted.lacks != Lacks::default()).then(|| lacks_json(promoted.lacks.clone())),
+        synchronous: promoted.synchronous.as_ref().map(synchronous_json),
+        warning: promoted.warning.clone(),
+        error: promoted.failure.as_ref().map(error_json),
     }
 }
 

@@ -57,6 +57,7 @@ pub(crate) fn two_leaders_of_index(app: &App, call: &Call, name: &str) -> Option
 
 fn promotion_record_json(promotion: Promotion) -> PromotionRecordJson {
     let readiness = promotion.readiness.map(|kept| RecordedReadinessJson { at: iso_time(kept.at_millis), problems: problems_of(&kept) });
+
     PromotionRecordJson {
         number: promotion.number,
         at: iso_time(promotion.at_millis),
@@ -73,6 +74,7 @@ fn promotion_record_json(promotion: Promotion) -> PromotionRecordJson {
 
 fn split_json(split: &Split) -> SplitJson {
     let (index, peer_index) = split.indices().map(|(here, there)| (here.name.clone(), there.name.clone())).unzip();
+
     SplitJson {
         group: split.group().map(str::to_owned),
         index,

@@ -59,8 +59,11 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
 ) -> Result<Json<ResultOrTaskJson<T>>> {
     let depth = if call.params.bool("full", false)? { Depth::Full } else { Depth::Counts };
     let waits = call.params.bool("wait_for_completion", true)?;
+
+    // A comparison takes longer than the usual timeout of a request allows.
     let default_deadline = clock::now() + if waits { REQUEST_TIMEOUT } else { TASK_TIMEOUT };
     let deadline = if call.params.get("timeout").is_some() { call.context.deadline } else { default_deadline };
+
     let (services, context) = (CcrServices::clone(&app.services), Context { deadline, ..call.context.clone() });
     if waits {
         return Json::ok(&ResultOrTaskJson::Result(verification(services, context, VerifyOptions { depth, task: None }).await?));
@@ -71,10 +74,12 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
     if manager.list(&TaskFilter { actions: vec![ACTION.0.to_owned()], ..TaskFilter::default() }).len() > RUNNING_MAX {
         return Err(Error::Rejected { reason: format!("this node already runs [{RUNNING_MAX}] verifications") });
     }
+
     let (id, progress) = (manager.background_id(), Arc::<VerifyProgress>::default());
     let context = Context { task: id, ..context };
     let guard = manager.begin_with_progress(&context, Arc::<VerifyProgress>::clone(&progress));
     manager.describe(id, || description);
+
     let verifying = Box::pin(verification(services, context, VerifyOptions { depth, task: Some(progress) }));
     app.services.tasks.spawn("verify", async move {
         let outcome = tokio::select! {
@@ -84,6 +89,7 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
         };
         guard.finish(outcome).await;
     });
+
     Json::ok(&ResultOrTaskJson::Task { task: format!("{}:{id}", app.services.cluster.local_node().id) })
 }
 
@@ -131,7 +137,8 @@ impl VerifiedJson {
             leader_documents,
             follower_documents,
         };
-        let one = |shard: &VerifiedShard| VerifiedShardJson {
+
+        let shard_json = |shard: &VerifiedShard| VerifiedShardJson {
             shard_id: format!("[{index}][{}]", shard.shard),
             checkpoint: shard.checkpoint,
             leader_documents: shard.leader_documents,
@@ -139,8 +146,9 @@ impl VerifiedJson {
             equal: shard.difference.is_none(),
             first_difference: shard.difference.map(difference),
         };
+
         let equal = shards.iter().all(|shard| shard.difference.is_none());
-        Self { follower_index: index.to_owned(), equal, shards: Some(shards.iter().map(one).collect()), error: None }
+        Self { follower_index: index.to_owned(), equal, shards: Some(shards.iter().map(shard_json).collect()), error: None }
     }
 
     fn failed(index: &str, error: &Error) -> Self {
@@ -158,11 +166,12 @@ struct GroupVerifiedJson {
 
 impl GroupVerifiedJson {
     fn of(name: &str, members: &[(String, Result<Vec<VerifiedShard>>)]) -> Self {
-        let one = |(index, outcome): &(String, Result<Vec<VerifiedShard>>)| match outcome {
+        let member_json = |(index, outcome): &(String, Result<Vec<VerifiedShard>>)| match outcome {
             Ok(shards) => (index.clone(), VerifiedJson::of(index, shards)),
             Err(error) => (index.clone(), VerifiedJson::failed(index, error)),
         };
-        let indices: Named<VerifiedJson> = members.iter().map(one).collect();
+
+        let indices: Named<VerifiedJson> = members.iter().map(member_json).collect();
         Self { group: name.to_owned(), equal: indices.values().all(|index| index.equal), indices }
     }
 }

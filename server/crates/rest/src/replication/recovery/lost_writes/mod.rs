@@ -72,6 +72,7 @@ async fn read(app: App, call: Call) -> Result<Json<LostPageJson>> {
     let selection = selection(call.params.get("id").map(|id| vec![id.to_owned()]), call.params.text("after"))?;
     let size = call.params.int("size")?.map_or(SIZE, |size| usize::try_from(size).unwrap_or(0));
     let highest = if call.params.bool("include_settled", false)? { Mark::Replayed } else { Mark::Pending };
+
     let page = lost_writes::read(&app.services, &call.context, call.value("name"), selection, size, highest).await?;
     Json::ok(&lost_page_json(page))
 }
@@ -82,12 +83,14 @@ async fn replay(app: App, call: Call) -> Result<Json<LostReplayJson>> {
     if index.is_none() && (body.ids.is_some() || body.target.is_some()) {
         return Err(Error::illegal_argument("[ids] and [target] need an index in the path"));
     }
+
     let overwrite = match (body.conflicts, body.if_seq_no) {
         (Conflicts::Overwrite, None) => Overwrite::Always,
         (Conflicts::Overwrite, Some(seq_no)) if body.ids.as_ref().is_some_and(|ids| ids.len() == 1) => Overwrite::Seen(seq_no),
         (_, Some(_)) => return Err(Error::illegal_argument("[if_seq_no] needs one id in [ids], and [conflicts] to be [overwrite]")),
         (_, None) => Overwrite::Never,
     };
+
     let is_dry_run = call.params.bool("dry_run", false)?;
     let request = ReplayRequest {
         index,
@@ -98,6 +101,7 @@ async fn replay(app: App, call: Call) -> Result<Json<LostReplayJson>> {
         discards_conflicts: body.conflicts == Conflicts::Discard,
         is_dry_run,
     };
+
     let report = lost_writes::replay(&app.services, &call.context, request).await?;
     Json::ok(&lost_replay_json(report, is_dry_run))
 }
@@ -128,6 +132,7 @@ fn selection(ids: Option<Vec<String>>, after: Option<&str>) -> Result<Selection>
     if ids.as_ref().is_some_and(|ids| ids.is_empty() || ids.len() > IDS_MAX) {
         return Err(Error::illegal_argument(format!("[ids] must have between 1 and {IDS_MAX} ids")));
     }
+
     let decode = |text: &str| {
         let cursor = URL_SAFE_NO_PAD.decode(text).ok().and_then(|bytes| serde_json::from_slice::<Cursor>(&bytes).ok());
         cursor.ok_or_else(|| Error::illegal_argument("[after] must be the [next] of an earlier response"))

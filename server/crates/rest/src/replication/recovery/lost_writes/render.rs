@@ -15,37 +15,40 @@ use tandem_failover::recovery::lost_writes::{Conflict, Item, Listing, LostIndex,
 use tandem_state::retired::Retired;
 
 pub(super) fn lost_list_json(listing: Listing, definitions: Vec<LostDefinition>) -> LostListJson {
-    let index = |(index, one): (String, LostIndex)| LostIndexJson {
+    let index = |(index, lost): (String, LostIndex)| LostIndexJson {
         index,
-        pending: one.counts.pending,
-        replayed: one.counts.replayed,
-        discarded: one.counts.discarded,
-        unreadable_lines: one.unreadable_lines,
-        rolled_back: one.is_rolled_back,
-        saved_at: iso_time(one.saved_at_millis),
-        files: one.files.into_iter().map(|(node, name, size_in_bytes)| LostFileJson { node, name, size_in_bytes }).collect(),
+        pending: lost.counts.pending,
+        replayed: lost.counts.replayed,
+        discarded: lost.counts.discarded,
+        unreadable_lines: lost.unreadable_lines,
+        rolled_back: lost.is_rolled_back,
+        saved_at: iso_time(lost.saved_at_millis),
+        files: lost.files.into_iter().map(|(node, name, size_in_bytes)| LostFileJson { node, name, size_in_bytes }).collect(),
     };
-    let definition = |one: LostDefinition| LostDefinitionJson {
-        id: one.record.id.clone(),
-        r#type: one.record.definition.kind.clone(),
-        name: one.record.definition.name.clone(),
-        saved_at: iso_time(one.record.at_millis),
-        deletion: one.record.is_deletion(),
-        conflict: one.is_conflict,
-        current_digest: one.current_digest,
-        differs: one.differs,
-        lost: one.lost,
-        current: one.current,
+
+    let definition = |saved: LostDefinition| LostDefinitionJson {
+        id: saved.record.id.clone(),
+        r#type: saved.record.definition.kind.clone(),
+        name: saved.record.definition.name.clone(),
+        saved_at: iso_time(saved.record.at_millis),
+        deletion: saved.record.is_deletion(),
+        conflict: saved.is_conflict,
+        current_digest: saved.current_digest,
+        differs: saved.differs,
+        lost: saved.lost,
+        current: saved.current,
     };
-    let retired = |(id, one): (IndexUuid, Arc<Retired>)| LostRetiredJson {
+
+    let retired = |(id, saved): (IndexUuid, Arc<Retired>)| LostRetiredJson {
         id: id.as_str().to_owned(),
-        index: one.index.clone(),
-        reason: one.reason.to_string(),
-        retired_at: iso_time(one.at_millis),
+        index: saved.index.clone(),
+        reason: saved.reason.to_string(),
+        retired_at: iso_time(saved.at_millis),
         advice: format!(
             "POST /_plugins/_replication/_retired/{id}/_restore with another name as [index], then _reindex what the leader lacks"
         ),
     };
+
     LostListJson {
         indices: listing.indices.into_iter().map(index).collect(),
         retired: listing.retired.into_iter().map(retired).collect(),
@@ -60,6 +63,7 @@ pub(super) fn lost_page_json(page: Page) -> LostPageJson {
 
 pub(super) fn lost_replay_json(report: Report, dry_run: bool) -> LostReplayJson {
     let Report { written, present, discarded, conflicts, failed, items, errors, next, failures } = report;
+
     LostReplayJson {
         dry_run,
         written,
@@ -97,6 +101,7 @@ fn write(item: Item) -> LostWriteJson {
         Some(Verdict::Conflict(conflict)) => (LostWriteState::Conflict, Some(conflict_kind(conflict)), None),
         Some(Verdict::Failed(error)) => (LostWriteState::Failed, None, Some(error_json(&error))),
     };
+
     let lost = version(write.version, write.seq_no, write.primary_term, write.source);
     LostWriteJson {
         _index: index,
