@@ -28,10 +28,15 @@ const UPDATE: Action = Action("cluster:admin/plugins/replication/autofollow/upda
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
+        // For load balancers.
         Route::typed(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[&["index"]], leader),
+
+        // The settings of automatic failover.
         Route::typed(&[Method::GET], FAILOVER_PATH, MONITOR, &[], get),
         Route::typed(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
         Route::typed(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
+
+        // This cluster as a voter.
         Route::typed(&[Method::GET], "/_plugins/_replication/_votes", MONITOR, &[], votes),
         Route::typed(&[Method::POST], "/_plugins/_replication/_votes/_keep", UPDATE, &[], keep),
     ]

@@ -28,6 +28,7 @@ const STATUS: Action = Action("indices:admin/plugins/replication/index/status_ch
 /// actions on its pattern.
 pub(super) fn routes() -> Vec<Route> {
     vec![
+        // The definition.
         Route::typed(&[Method::GET], "/_plugins/_replication/_group", STATUS, &[&["include_remembered"]], list),
         Route::typed(&[Method::PUT], PATH, DEFINE, CHANGE, put),
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_plan", DEFINE, &[], plan),
@@ -40,6 +41,8 @@ pub(super) fn routes() -> Vec<Route> {
             &[&["cluster_manager_timeout", "accept_data_loss"]],
             set_alone_after,
         ),
+
+        // Control of all members at once.
         Route::typed(
             &[Method::POST],
             "/_plugins/_replication/_group/{name}/_pause",
@@ -61,6 +64,8 @@ pub(super) fn routes() -> Vec<Route> {
             &[&["cluster_manager_timeout", "drain_timeout", "dry_run"]],
             promote,
         ),
+
+        // Progress.
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_status", STATUS, &[&["verbose"]], status),
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_moments", STATUS, &[&["verbose"]], points),
     ]

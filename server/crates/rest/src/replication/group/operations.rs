@@ -41,13 +41,18 @@ const ONE: &str = "/_plugins/_replication/_operations/{id}";
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
+        // For a group.
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_switchover", DEFINE, BEGIN, switchover),
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_failback", DEFINE, BEGIN, failback),
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_rejoin", DEFINE, BEGIN, rejoin),
+
+        // For indices that are in no group.
         Route::typed(&[Method::POST], "/_plugins/_replication/_switchover", PROMOTE, BEGIN, switchover),
         Route::typed(&[Method::POST], "/_plugins/_replication/_failback", PROMOTE, BEGIN, failback),
         Route::typed(&[Method::POST], "/_plugins/_replication/_rejoin", START, BEGIN, rejoin),
         Route::typed(&[Method::POST], "/_plugins/_replication/_allow_switchover", START, &[&["cluster_manager_timeout"]], allow),
+
+        // The operations that these have started.
         Route::typed(&[Method::GET], "/_plugins/_replication/_operations", STATUS, &[], list),
         Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
         Route::typed(&[Method::DELETE], ONE, PROMOTE, &[&["cluster_manager_timeout", "force", "timeout"]], cancel),

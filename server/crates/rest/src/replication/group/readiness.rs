@@ -61,7 +61,9 @@ async fn of_group(app: App, call: Call) -> Result<Json<GroupReadinessJson>> {
 fn standby_readiness_json(
     StandbyReadiness { group, cluster_name, error, problems, only_in_standby }: StandbyReadiness,
 ) -> StandbyReadinessJson {
-    let (ready, not_asked) = (error.is_none() && problems.is_empty(), error.as_deref().map(plain));
+    let ready = error.is_none() && problems.is_empty();
+    let not_asked = error.as_deref().map(plain);
+
     StandbyReadinessJson { group, cluster_name, ready, not_asked, problems: in_plain_words(&problems), only_in_standby }
 }
 

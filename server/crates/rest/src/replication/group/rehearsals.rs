@@ -29,8 +29,12 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::POST], REHEARSAL, REHEARSE, CHANGE, open),
         Route::typed(&[Method::DELETE], REHEARSAL, REHEARSE, CHANGE, end),
+
+        // The schedule.
         Route::typed(&[Method::PUT], SCHEDULE, REHEARSE, CHANGE, put_schedule),
         Route::typed(&[Method::DELETE], SCHEDULE, REHEARSE, CHANGE, delete_schedule),
+
+        // The reports.
         Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
         Route::typed(&[Method::GET], REPORT, STATUS, &[], get),
         Route::typed(&[Method::DELETE], REPORT, PROMOTE, CHANGE, forget),

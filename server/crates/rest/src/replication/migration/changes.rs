@@ -112,6 +112,7 @@ async fn read(app: App, call: Call) -> Result<Json<ChangesJson>> {
 async fn put(app: App, call: Call) -> Result<Json<ConsumerJson>> {
     let start = only_field(&call, "from")?.as_deref().map_or(Ok(Start::Now), start_of)?;
     let next = changes::put_consumer(&app.services, &call.context, call.value("index"), call.value("consumer"), start).await?;
+
     Json::ok(&ConsumerJson { acknowledged: true, next })
 }
 

@@ -36,10 +36,13 @@ const COPY_LIMIT: Duration = Duration::from_secs(600);
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     const POST: &[Method] = &[Method::POST];
+
     vec![
         Route::typed(&[Method::GET], "/_plugins/_replication/_migration", STATUS, &[], list),
         Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
         Route::typed(&[Method::DELETE], ONE, UPDATE, CHANGE, forget),
+
+        // The steps, in the order in which an operator takes them.
         Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_plan", UPDATE, &[], plan),
         Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_start", UPDATE, CHANGE, start),
         Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_compare", UPDATE, &[], compare_searches),

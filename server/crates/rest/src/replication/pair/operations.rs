@@ -19,8 +19,10 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_failover", PROTECT, PARAMETERS, failover),
         Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_switchover", PROTECT, PARAMETERS, switchover),
+
         Route::typed(&[Method::POST], MAINTENANCE, PROTECT, PARAMETERS, begin_maintenance),
         Route::typed(&[Method::DELETE], MAINTENANCE, PROTECT, PARAMETERS, end_maintenance),
+
         Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_remove", PROTECT, PARAMETERS, remove),
     ]
 }

@@ -18,55 +18,58 @@ const PARSER: &str = "BulkReplicationRequestParser";
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (post, get) = (&[Method::POST], &[Method::GET]);
-    let action = |name| Action(name);
+    let post = &[Method::POST];
+    let get = &[Method::GET];
+
     vec![
         Route::typed(
             post,
             "/_plugins/_replication/_bulk_start",
-            action("cluster:admin/plugins/replication/bulk/start"),
+            Action("cluster:admin/plugins/replication/bulk/start"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Start).await,
         ),
         Route::typed(
             post,
             "/_plugins/_replication/_bulk_stop",
-            action("cluster:admin/plugins/replication/bulk/stop"),
+            Action("cluster:admin/plugins/replication/bulk/stop"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Stop).await,
         ),
         Route::typed(
             post,
             "/_plugins/_replication/_bulk_pause",
-            action("cluster:admin/plugins/replication/bulk/pause"),
+            Action("cluster:admin/plugins/replication/bulk/pause"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Pause).await,
         ),
         Route::typed(
             post,
             "/_plugins/_replication/_bulk_resume",
-            action("cluster:admin/plugins/replication/bulk/resume"),
+            Action("cluster:admin/plugins/replication/bulk/resume"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Resume).await,
         ),
         Route::typed(
             get,
             "/_plugins/_replication/_bulk_status",
-            action("indices:admin/plugins/replication/index/status_check"),
+            Action("indices:admin/plugins/replication/index/status_check"),
             &[&["pattern"]],
             status,
         ),
+
+        // The tasks that the first four routes start.
         Route::typed(
             get,
             "/_plugins/_replication/_task_status/{task_id}",
-            action("cluster:admin/plugins/replication/bulk/status"),
+            Action("cluster:admin/plugins/replication/bulk/status"),
             &[],
             task_status,
         ),
         Route::typed(
             post,
             "/_plugins/_replication/_task_cancel/{task_id}",
-            action("cluster:admin/plugins/replication/bulk/cancel"),
+            Action("cluster:admin/plugins/replication/bulk/cancel"),
             CHANGE,
             task_cancel,
         ),

@@ -25,40 +25,40 @@ const UPDATE: &[&[&str]] = &[&[
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     let start_params: &[&[&str]] = &[&["cluster_manager_timeout", "wait_for_restore"]];
-    let action = |name| Action(name);
+
     vec![
         Route::typed(
             &[Method::PUT],
             "/_plugins/_replication/{index}/_start",
-            action("indices:admin/plugins/replication/index/start"),
+            Action("indices:admin/plugins/replication/index/start"),
             start_params,
             start,
         ),
         Route::typed(
             &[Method::POST],
             "/_plugins/_replication/{index}/_stop",
-            action("indices:admin/plugins/replication/index/stop"),
+            Action("indices:admin/plugins/replication/index/stop"),
             CHANGE,
             stop,
         ),
         Route::typed(
             &[Method::POST],
             "/_plugins/_replication/{index}/_pause",
-            action("indices:admin/plugins/replication/index/pause"),
+            Action("indices:admin/plugins/replication/index/pause"),
             CHANGE,
             pause,
         ),
         Route::typed(
             &[Method::POST],
             "/_plugins/_replication/{index}/_resume",
-            action("indices:admin/plugins/replication/index/resume"),
+            Action("indices:admin/plugins/replication/index/resume"),
             CHANGE,
             resume,
         ),
         Route::typed(
             &[Method::PUT],
             "/_plugins/_replication/{index}/_update",
-            action("indices:admin/plugins/replication/index/update"),
+            Action("indices:admin/plugins/replication/index/update"),
             UPDATE,
             update,
         ),

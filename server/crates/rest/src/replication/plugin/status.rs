@@ -165,8 +165,8 @@ fn syncing_json(SyncingDetails { leader_checkpoint, follower_checkpoint, seq_no 
 }
 
 fn bootstrap_json(bootstrap: BootstrapDetails) -> BootstrapJson {
-    let BootstrapDetails { bytes_total, bytes_recovered, bytes_percent, files_total, files_recovered, files_percent, .. } = bootstrap;
-    let BootstrapDetails { start_time, running_time, .. } = bootstrap;
+    let BootstrapDetails { bytes_total, bytes_recovered, bytes_percent, files_total, files_recovered, files_percent, start_time, running_time, .. } = bootstrap;
+
     BootstrapJson { bytes_total, bytes_recovered, bytes_percent, files_total, files_recovered, files_percent, start_time, running_time }
 }
 

@@ -76,8 +76,9 @@ fn read_request(call: &Call) -> Result<PromoteRequest> {
 }
 
 pub(crate) fn promotion_json(promoted: &[Promoted]) -> PromotionJson {
-    let indices = promoted.iter().map(|promoted| (promoted.index.clone(), promoted_json(one))).collect();
-    let failed = promoted.iter().filter(|promoted| promoted.failure.is_some()).count();
+    let indices = promoted.iter().map(|index| (index.index.clone(), promoted_json(index))).collect();
+    let failed = promoted.iter().filter(|index| index.failure.is_some()).count();
+
     PromotionJson { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices, dry_run: None, will_be_missing: None }
 }
 

@@ -13,15 +13,17 @@ use tandem_following::retired::{self, RetiredIndex};
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (status, stop) = ("indices:admin/plugins/replication/index/status_check", "indices:admin/plugins/replication/index/stop");
+    let status = Action("indices:admin/plugins/replication/index/status_check");
+    let stop = Action("indices:admin/plugins/replication/index/stop");
+
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/_retired", Action(status), &[], list),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_retired/{id}/_restore", Action(stop), CHANGE, restore),
-        Route::typed(&[Method::DELETE], "/_plugins/_replication/_retired/{id}", Action(stop), CHANGE, purge),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_retired", status, &[], list),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_retired/{id}/_restore", stop, CHANGE, restore),
+        Route::typed(&[Method::DELETE], "/_plugins/_replication/_retired/{id}", stop, CHANGE, purge),
         Route::typed(
             &[Method::POST],
             "/_plugins/_replication/_retired/_purge",
-            Action(stop),
+            stop,
             &[&["cluster_manager_timeout", "dry_run"]],
             purge_matching,
         ),
