@@ -4,7 +4,7 @@ use super::{API, Follower};
 use crate::client::{Client, if_permitted, read, segment};
 use crate::problem::Problem;
 use crate::replication::{
-    DelayJson, GroupJson, GroupProgressJson, GroupRole, GroupStatusJson, GroupsJson, LeadJson, ReplicationState,
+    ClonesJson, DelayJson, GroupJson, GroupProgressJson, GroupRole, GroupStatusJson, GroupsJson, LeadJson, ReplicationState,
 };
 use tandem_common::{Result, join_all};
 
@@ -86,6 +86,11 @@ impl Group {
     /// `tandem.lead`, which only a group with failover has.
     pub fn leadership(&self) -> Option<&LeadJson> {
         self.status.tandem.lead.as_ref()
+    }
+
+    /// The clusters that have run with one identity.
+    pub fn clones(&self) -> &[ClonesJson] {
+        self.leadership().and_then(|lead| lead.clones.as_deref()).unwrap_or_default()
     }
 
     /// What it holds back, if it is delayed.
