@@ -78,34 +78,14 @@ pub const DISK_FAULTS: u32 = 12;
 pub const HANDOVER: u32 = 12;
 /// A command that lifts a write fence is refused unless it states the cause.
 pub const FENCE_GUARD: u32 = 12;
-/// Maintenance windows, and the calls by which either cluster fails over, switches over or removes a pair.
-pub const PAIR_OPERATIONS: u32 = 12;
 /// Every retired index keeps its aliases for a restore.
 pub const RETIRED_ALIASES: u32 = 12;
-/// The cluster state records deletes and updates by query for the archive.
-pub const BY_QUERY_RECORDS: u32 = 12;
 /// Analysis files of every kind have copies, and single indices are restored with theirs.
 pub const ARCHIVED_FILES: u32 = 12;
-/// A restore can ignore what was written to the repository after a time.
-pub const RESTORE_IGNORE_AFTER: u32 = 12;
-/// The requests for the history and the slowest searches of a node, and the settings of the latter.
-pub const HISTORY_AND_TOP_QUERIES: u32 = 12;
 /// Clusters are revoked by their UUIDs.
 pub const REVOKED_CLUSTERS: u32 = 12;
-/// The generated CA can be replaced, and a preflight check compares the CAs of client certificates.
-pub const CA_ROTATION: u32 = 12;
-/// A leader asks its standby to repeat a force merge.
-pub const STANDBY_FORCE_MERGE: u32 = 12;
 /// Timelines of the archive that are encrypted, or that continue from the objects of their parent.
 pub const ARCHIVE_FORMAT_2: u32 = 12;
-/// Segments whose vectors are quantized or cut out of the stored source, and the request for the feature levels of followers.
-pub const COMPACT_VECTORS: u32 = 12;
-/// The field types, mapping parameters and index settings that OpenSearch added after 3.1.
-pub const MAPPINGS_AFTER_3_1: u32 = 12;
-/// Terms lookups by query, and `neural_sparse`. Older nodes would fail their shards of such a search.
-pub const LOOKUP_AND_SPARSE_QUERIES: u32 = 12;
-/// Pipelines with the processor `text_chunking`.
-pub const TEXT_CHUNKING: u32 = 12;
 /// Online reindex: its records, its requests between nodes, and the switch on a follower.
 pub const ALTER: u32 = 12;
 
@@ -113,26 +93,16 @@ pub const ALTER: u32 = 12;
 pub const RESYNC_IN_PLACE: u32 = 13;
 /// A primary that was being bootstrapped or restored waits for its node, and returns to it.
 pub const RESUMED_COPIES: u32 = 13;
-/// Digests of documents by MurmurHash3, and the progress of a verification.
-pub const FAST_DIGESTS: u32 = 13;
 /// The indices of a restore from the archive start in order, and each serves as soon as it is whole.
 pub const ORDERED_RESTORE: u32 = 13;
 /// The overrides of a group's settings stay with the cluster that they were set for.
 pub const OVERRIDES_BY_CLUSTER: u32 = 13;
 /// The cluster state holds the usage of disks and the sizes of shards, and the default watermarks grow with a node's data.
 pub const DISK_USAGE: u32 = 13;
-/// The preflight check of the keys of token issuers.
-pub const SIGN_IN_KEYS: u32 = 13;
 /// An online reindex of several indices, one after the other, and the time since which one waits.
 pub const ALTER_QUEUES: u32 = 13;
-/// A group knows the other cluster of its leader's pair, and takes its members along to another connection.
-pub const THIRD_REGIONS: u32 = 13;
 /// The option `refuse_writes_if_replaced`, and what a leader stores about the promotion of its standby.
 pub const REPLACED_LEADERS: u32 = 13;
-/// A node that has lost its cluster asks the witness whether the other nodes renew the leader lease.
-pub const OWN_LEASE_WATCH: u32 = 13;
-/// The request that makes a primary restore its deleted documents from the archive.
-pub const RESTORED_DOCUMENTS: u32 = 13;
 
 // What waits for the last node of a rolling upgrade.
 
@@ -156,3 +126,5 @@ pub const IDS_REWRITTEN_ELSEWHERE: u32 = 14;
 pub const MIGRATED_AGES: u32 = 14;
 /// A push notices that its target was restored from a snapshot, or rolled over.
 pub const WATCHED_PUSH_TARGETS: u32 = 14;
+/// A paused follower or group stores the cause of its pause beside the text.
+pub const PAUSE_CAUSES: u32 = 14;

@@ -16,7 +16,10 @@ const PLACE_KEYS: [&str; 5] = ["location", "bucket", "container", "base_path", "
 /// This cluster archives there, and they name another place or make it read-only.
 pub fn check_change(state: &ClusterState, name: &str, new: &RepositoryMetadata) -> Result<()> {
     let is_written = state.written_archive().is_some_and(|config| config.repository == name);
-    let present = state.snapshots.repositories.get(name).filter(|_| is_written);
+    if !is_written {
+        return Ok(());
+    }
+    let present = state.snapshots.repositories.get(name);
     let Some(key) = present.and_then(|present| fixed_difference(present, new)) else { return Ok(()) };
     Err(Error::illegal_argument(format!("repository [{name}] holds the archive, so its [{key}] cannot change; stop the archive first")))
 }

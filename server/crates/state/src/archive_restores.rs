@@ -5,6 +5,7 @@
 use crate::archive::KeyText;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use tandem_common::wording::named_group_as;
 use tandem_common::{IndexUuid, Settings};
 
 /// The latest restores, and what they have left off.
@@ -160,6 +161,6 @@ impl crate::ClusterState {
     pub fn first_content(&self) -> Option<String> {
         let index = self.indices.keys().find(|name| !name.starts_with('.')).map(|name| format!("the index [{name}]"));
         let stream = || self.data_streams.keys().next().map(|name| format!("the data stream [{name}]"));
-        index.or_else(stream).or_else(|| self.groups.keys().next().map(|name| format!("the replication group [{name}]")))
+        index.or_else(stream).or_else(|| self.groups.keys().next().map(|name| named_group_as("the replication group", name)))
     }
 }

@@ -37,7 +37,7 @@ impl RotationStep {
     }
 }
 
-/// The latest rotation. It holds keys, so it must never be rendered in a response. Needs feature level 12.
+/// The latest rotation. It holds keys, so it must never be rendered in a response.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CaRotation {
     /// The last step that was taken.

@@ -113,7 +113,8 @@ impl ClusterState {
     pub fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
         let entry = self.replications.get(follower);
         let copy = entry.and_then(|entry| self.indices.get(follower).filter(|index| entry.follows(index)));
-        let entry = entry.filter(|_| copy.is_none_or(|copy| !copy.all_shards_have_started()));
+        let is_complete = copy.is_some_and(|copy| copy.all_shards_have_started());
+        let entry = if is_complete { None } else { entry };
         entry.into_iter().flat_map(move |entry| {
             let is_taken = move |name: &String| name == follower || copy.is_some_and(|copy| copy.aliases.contains_key(name));
             let has_filled = move |(connection, index): &(String, String)| {

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, PROVIDED_NAME};
-use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId, feature_level};
+use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId};
 use tandem_mapping::Mapping;
 
 /// The metadata of one index.
@@ -131,33 +131,6 @@ impl IndexMetadata {
     /// Replaces the mapping with one from elsewhere. The index keeps its rules for field lengths and tokens.
     pub(crate) fn replace_mapping(&mut self, mapping: &Mapping) {
         self.mapping = mapping.with_rules_of(&self.mapping).into_shared();
-    }
-
-    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping.
-    ///
-    /// # Errors
-    /// The mapping needs a higher level. Followers of every release pause on this error.
-    pub fn check_follower_level(&self, level: u32) -> Result<()> {
-        if self.is_staged() && level < feature_level::ALTER {
-            let name = crate::alter::final_name(&self.name);
-            return Err(Error::illegal_argument(format!(
-                "[{name}] is being altered, which the follower cluster cannot follow until it is upgraded"
-            )));
-        }
-        if self.mapping.compact_vectors() && level < feature_level::COMPACT_VECTORS {
-            return Err(Error::illegal_argument(format!(
-                "[{}] cannot be followed until all nodes of the follower cluster are upgraded: its vectors require feature level [{}]",
-                self.name,
-                feature_level::COMPACT_VECTORS
-            )));
-        }
-        let needed = feature_level::MAPPINGS_AFTER_3_1;
-        let unknown = if level < needed { self.mapping.level_12_feature() } else { None };
-        let Some(field) = unknown else { return Ok(()) };
-        Err(Error::illegal_argument(format!(
-            "[{}] cannot be followed until all nodes of the follower cluster are upgraded: {field} requires feature level [{needed}]",
-            self.name
-        )))
     }
 
     /// Whether [`Self::replace_mapping`] would change nothing.

@@ -111,9 +111,9 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
             found.extend(matched.map(|index| (index.name.clone(), Arc::clone(index))));
             continue;
         }
-        match state.data_streams.get(part).filter(|_| streams == Streams::Count) {
-            Some(stream) => found.extend(state.backing_indices(stream).map(|index| (index.name.clone(), Arc::clone(index)))),
-            None => named(state, part, options, &mut found)?,
+        match state.data_streams.get(part) {
+            Some(stream) if streams == Streams::Count => found.extend(state.backing_indices(stream).map(|index| (index.name.clone(), Arc::clone(index)))),
+            _ => named(state, part, options, &mut found)?,
         }
     }
     // Check for closed indices last, so that an excluded index causes no error.

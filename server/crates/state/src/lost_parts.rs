@@ -137,9 +137,11 @@ impl LostPart {
         let part = Part::of(definition)?;
         let mut lost = entries_of(definition)?;
         let mut moves = Vec::new();
-        for (alias, body) in lost.iter_mut().filter(|_| part == Part::Aliases) {
-            let Some(Value::Array(indices)) = body.as_object_mut().and_then(|fields| fields.shift_remove(MOVED_FROM)) else { continue };
-            moves.extend(indices.iter().filter_map(Value::as_str).map(|index| (index.to_owned(), alias.clone())));
+        if part == Part::Aliases {
+            for (alias, body) in lost.iter_mut() {
+                let Some(Value::Array(indices)) = body.as_object_mut().and_then(|fields| fields.shift_remove(MOVED_FROM)) else { continue };
+                moves.extend(indices.iter().filter_map(Value::as_str).map(|index| (index.to_owned(), alias.clone())));
+            }
         }
         let uuids = if part == Part::Index { lost.shift_remove(UUIDS) } else { None };
         let is_meant = |index: &&IndexMetadata| {
@@ -247,14 +249,18 @@ pub(crate) fn given_up(
         }
         let Comparison { missing: mut lost, conflicts, .. } = part.compare(&had, &present);
         lost.extend(had.into_iter().filter(|(name, _)| conflicts.contains(name)));
-        for (name, body) in lost.iter_mut().filter(|_| part == Part::Aliases) {
-            let sources = removed.iter().filter(|(index, alias)| alias == name && *index != before.name);
-            let sources: Vec<Value> = sources.map(|(index, _)| index.as_str().into()).collect();
-            if !sources.is_empty() {
-                body[MOVED_FROM] = Value::Array(sources);
+        if part == Part::Aliases {
+            for (name, body) in lost.iter_mut() {
+                let sources = removed.iter().filter(|(index, alias)| alias == name && *index != before.name);
+                let sources: Vec<Value> = sources.map(|(index, _)| index.as_str().into()).collect();
+                if !sources.is_empty() {
+                    body[MOVED_FROM] = Value::Array(sources);
+                }
             }
         }
-        definitions.extend((!lost.is_empty()).then(|| as_definition(part, &before.name, lost)));
+        if !lost.is_empty() {
+            definitions.push(as_definition(part, &before.name, lost));
+        }
     }
     let is_back = |alias: &&String| !before.aliases.contains_key(*alias) && removed.contains(&(before.name.clone(), (*alias).clone()));
     let back: Vec<&String> = leader_aliases.keys().filter(is_back).collect();

@@ -238,7 +238,7 @@ pub fn selects_index(patterns: &[String], name: &str) -> bool {
 impl ClusterState {
     /// Whether a migration gives this follower its aliases. It does so for all its indices at once.
     pub fn migration_places_aliases(&self, follower: &str) -> bool {
-        let entry = self.replications.get(follower).filter(|entry| entry.leader_name() == follower && entry.taken.is_none());
+        let entry = self.replications.get(follower).filter(|entry| entry.leader_name() == follower && !entry.is_in_group());
         let migration = entry.and_then(|entry| self.migrations.get(&entry.leader_alias));
         self.feature_level >= feature_level::MIGRATION_PATTERN
             && migration.is_some_and(|found| !found.phase.leads_here() && found.phase != Phase::RolledBack && found.selects(follower))

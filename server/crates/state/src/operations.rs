@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::error::BlockReason;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result, Subject};
 
 /// The id of the block on indices outside groups while they are handed over.
@@ -207,7 +208,7 @@ impl Definition {
     /// Returns the definition of a group of `state`.
     pub fn of(state: &ClusterState, group: &Group) -> Self {
         let rule = FollowRule { paused: false, user: None, ..FollowRule::clone(&group.rule) };
-        let witness = state.leads.record(&group.name).filter(|_| group.options.failover.is_some());
+        let witness = if group.options.failover.is_some() { state.leads.record(&group.name) } else { None };
         // The clusters tell each other `alone_after` by themselves. A copy of it here would only grow stale.
         let options = GroupOptions { alone_after: AloneAfter::default(), ..group.options.clone() };
         let (name, promotions) = (group.name.clone(), group.promotions);
@@ -264,7 +265,10 @@ impl Scope {
 impl Operation {
     /// The step to run; `None` once the outcome is known.
     pub fn step(&self) -> Option<Step> {
-        self.steps.get(self.position).copied().filter(|_| self.outcome.is_none())
+        if self.outcome.is_some() {
+            return None;
+        }
+        self.steps.get(self.position).copied()
     }
 
     /// Whether a step is done.
@@ -327,9 +331,12 @@ impl ClusterState {
     /// For a group the block [`LEAD_BLOCK`], as when its lead moves by votes; otherwise [`HANDOVER_BLOCK`].
     pub fn refuse_fenced(&self, name: &str) -> Result<()> {
         let fence = self.operations.all.iter().find(|operation| operation.is_fence() && operation.scope.covers(self, name));
-        let Some(fence) = fence.filter(|_| self.indices.get(name).is_none_or(|index| self.is_leader_index(index))) else { return Ok(()) };
+        let Some(fence) = fence else { return Ok(()) };
+        if self.indices.get(name).is_some_and(|index| !self.is_leader_index(index)) {
+            return Ok(());
+        }
         let (id, status, status_name, what) = match fence.scope.group() {
-            Some(group) => (LEAD_BLOCK, 503, "SERVICE_UNAVAILABLE", format!("replication group [{group}]")),
+            Some(group) => (LEAD_BLOCK, 503, "SERVICE_UNAVAILABLE", named_group(group)),
             None => (HANDOVER_BLOCK, 403, "FORBIDDEN", "index".to_owned()),
         };
         let description = format!("{what} is being handed over to cluster [{}] by operation [{}]", fence.peer.name, fence.id);

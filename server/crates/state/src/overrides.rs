@@ -132,7 +132,7 @@ fn plain_keys(overrides: &Settings) -> impl Iterator<Item = &str> {
 /// Prepares the groups of a cluster that has just reached [`tandem_common::feature_level::OVERRIDES_BY_CLUSTER`].
 pub(crate) fn begin_keeping(state: &mut ClusterState) {
     for entry in state.replications.values_mut() {
-        if entry.taken.is_some() && !entry.overrides.is_empty() {
+        if entry.is_in_group() && !entry.overrides.is_empty() {
             // This makes the group ask for the leader's settings again.
             Arc::make_mut(entry).taken_over.settings = 0;
         }

@@ -4,7 +4,7 @@ use crate::groups::Peer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// What this cluster needs to finish the removal of its pair. It needs feature level 12.
+/// What this cluster needs to finish the removal of its pair.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PairRemoval {
     /// The other cluster.

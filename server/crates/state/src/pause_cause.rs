@@ -1,9 +1,13 @@
 //! Why a follower or a group is paused.
 //!
-//! The cluster state and `_status` hold a pause as its reason alone, in the form of OpenSearch's replication plugin, and earlier releases
-//! write nothing else. [`PauseCause::reason`] writes this form and [`PauseCause::of`] reads it; all other code decides by the cause.
+//! Whoever decides on a pause states its cause, and the cluster state stores it from
+//! [`feature_level::PAUSE_CAUSES`] on. Code decides by that cause.
+//!
+//! The reason beside it is text in the form of OpenSearch's replication plugin. Release 0.13 stores
+//! nothing else and finds the cause in it, so [`PauseCause::reason`] must keep writing that form.
 
-use tandem_common::{Error, ErrorKind};
+use serde::{Deserialize, Serialize};
+use tandem_common::{Error, ErrorKind, feature_level};
 
 /// How the reason of an automatic pause begins.
 pub const AUTOMATIC: &str = "AutoPaused: ";
@@ -14,8 +18,8 @@ pub const PUT_BACK: &str = "was put back to an older state";
 /// A part of the reason of [`PauseCause::LeaderRestored`].
 pub const RESTORED: &str = "restored from a snapshot";
 
-/// What a pause calls for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What a pause calls for. It is stored by name, so a new variant needs a feature level.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PauseCause {
     /// A user has asked for it, or for something that entails it.
     Requested,
@@ -97,10 +101,10 @@ impl PauseCause {
         }
     }
 
-    /// Returns the reason to store for an automatic pause. [`Self::of`] reads it as this cause, however `message` is worded.
+    /// Returns the reason to store for an automatic pause. Release 0.13 reads it as this cause, however `message` is worded.
     pub fn reason(self, message: &str) -> String {
         let reason = format!("{AUTOMATIC}{message}");
-        if Self::of(&reason) == self {
+        if Self::stored_or_parsed(None, &reason) == self {
             return reason;
         }
 
@@ -113,8 +117,21 @@ impl PauseCause {
         }
     }
 
-    /// Returns the cause of a pause with this reason. `apply` calls it, so its result must never change.
-    pub fn of(reason: &str) -> Self {
+    /// Returns what a cluster at this feature level stores. Its nodes of release 0.13 ignore the
+    /// cause in a command, and all nodes must reach the same state.
+    pub(crate) fn stored_at(self, level: u32) -> Option<Self> {
+        (level >= feature_level::PAUSE_CAUSES).then_some(self)
+    }
+
+    /// Returns the cause of a pause: the `stored` one, or else the one that its reason names.
+    ///
+    /// This is the only place that turns the text into a cause. A pause has no stored cause if it
+    /// was committed below [`feature_level::PAUSE_CAUSES`], and a client gets none from `_status`.
+    /// `apply` depends on the result, so it must never change.
+    pub fn stored_or_parsed(stored: Option<Self>, reason: &str) -> Self {
+        if let Some(cause) = stored {
+            return cause;
+        }
         if !reason.starts_with(AUTOMATIC) {
             return Self::Requested;
         }
@@ -131,7 +148,7 @@ mod tests {
         let messages = MARKS.iter().map(|(mark, _)| *mark).chain(["", "reworded"]);
         for message in messages {
             for cause in MARKS.iter().map(|(_, cause)| *cause).chain([PauseCause::Other]) {
-                assert_eq!(PauseCause::of(&cause.reason(message)), cause, "{message}");
+                assert_eq!(PauseCause::stored_or_parsed(None, &cause.reason(message)), cause, "{message}");
             }
         }
         assert_eq!(PauseCause::Lacking.reason("a file"), "AutoPaused: this cluster lacks what the index needs: a file");
@@ -150,7 +167,7 @@ mod tests {
             (failed("java.lang.IllegalArgumentException", "The leader of f was restored from a snapshot."), PauseCause::LeaderRestored),
             (failed("org.opensearch.index.IndexNotFoundException", "no such index [l]"), PauseCause::LeaderMissing),
         ] {
-            assert_eq!(PauseCause::of(&reason), cause, "{reason}");
+            assert_eq!(PauseCause::stored_or_parsed(None, &reason), cause, "{reason}");
         }
     }
 }

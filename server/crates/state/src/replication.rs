@@ -19,6 +19,9 @@ pub struct ReplicationEntry {
     pub(crate) state: ReplicationState,
     /// The reason for `state`.
     pub reason: String,
+    /// The cause of a pause, if it was stored. Read it through [`Self::pause_cause`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pause_cause: Option<PauseCause>,
     /// When replication stopped running, in epoch milliseconds; `None` while it runs.
     #[serde(default)]
     pub still_since_millis: Option<i64>,
@@ -235,7 +238,7 @@ impl ReplicationEntry {
 
     /// Whether it has paused itself because its leader has lost what it has. It may be the only copy of that.
     pub fn has_lost_history(&self) -> bool {
-        self.state == ReplicationState::Paused && PauseCause::of(&self.reason) == PauseCause::HistoryLost
+        self.pause_cause() == Some(PauseCause::HistoryLost)
     }
 
     /// Whether replication is neither paused nor failed.

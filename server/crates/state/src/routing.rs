@@ -289,7 +289,10 @@ impl ShardRouting {
 
     /// The relocation target of this copy among `copies`.
     pub fn target_in<'a>(&self, copies: &'a [ShardRouting]) -> Option<&'a ShardRouting> {
-        let id = self.allocation_id.as_ref().filter(|_| self.is_started())?;
+        if !self.is_started() {
+            return None;
+        }
+        let id = self.allocation_id.as_ref()?;
         copies.iter().find(|copy| copy.relocates.as_ref() == Some(id))
     }
 

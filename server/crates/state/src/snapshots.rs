@@ -363,7 +363,10 @@ impl Snapshots {
 impl RepositoryMetadata {
     /// Returns the location of an `fs` repository.
     pub fn folder(&self) -> Option<&str> {
-        self.settings.text("location").filter(|_| self.kind == "fs")
+        if self.kind != "fs" {
+            return None;
+        }
+        self.settings.text("location")
     }
 }
 

@@ -103,7 +103,10 @@ impl ClusterState {
     /// has followed. While a rule covers that index, its stream counts as followed even without followers: the leader may make it anew.
     /// A paused rule does not count for a stream that is led here, as after a switchover.
     pub(crate) fn refuse_followed_stream(&self, index: &str, leader: Option<&(String, String)>) -> Result<()> {
-        let Some((name, _)) = split_backing_name(index).filter(|_| self.feature_level >= feature_level::FOLLOWED_STREAMS) else {
+        if self.feature_level < feature_level::FOLLOWED_STREAMS {
+            return Ok(());
+        }
+        let Some((name, _)) = split_backing_name(index) else {
             return Ok(());
         };
         let has_follower = |stream: &Arc<DataStream>| self.backing_indices(stream).any(|backing| !self.is_leader_index(backing));
@@ -159,7 +162,9 @@ mod tests {
             let mut state = ClusterState { feature_level: feature_level::FOLLOWED_STREAMS, ..ClusterState::default() };
             let rule = FollowRule { leader_alias: "east".into(), pattern: "logs".into(), paused, ..FollowRule::default() };
             state.follow_rules.insert("all".into(), Arc::new(rule));
-            state.data_streams.extend(is_led_here.then(|| ("logs".to_owned(), Arc::new(DataStream::default()))));
+            if is_led_here {
+                state.data_streams.insert("logs".to_owned(), Arc::new(DataStream::default()));
+            }
             let index = backing_index_name("logs", 1);
             assert_eq!(state.refuse_followed_stream(&index, Some(&("east".into(), index.clone()))).is_ok(), is_allowed);
         }

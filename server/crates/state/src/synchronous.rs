@@ -244,7 +244,7 @@ impl ClusterState {
 
     /// Returns the synchronous followers that an index should have, by part key. Fields that are not known yet are empty.
     pub fn synchronous_followers(&self, index: &IndexMetadata) -> BTreeMap<String, FollowerIndex> {
-        let named = SYNCHRONOUS_FOLLOWERS.explicit(&index.settings).filter(|_| self.is_leader_index(index) && !index.is_branch());
+        let named = if self.is_leader_index(index) && !index.is_branch() { SYNCHRONOUS_FOLLOWERS.explicit(&index.settings) } else { None };
         let named = named.into_iter().flatten().map(|cluster| (cluster, FollowerIndex::default()));
         named.chain(self.asking_followers(index).into_iter().map(|follower| (follower.cluster_uuid.clone(), follower))).collect()
     }

@@ -13,7 +13,9 @@ impl IndexMetadata {
             [&options.analyzer, &options.search_analyzer].into_iter().chain(&options.search_quote_analyzer)
         });
         let mut found = revised_components(&self.settings, names.map(String::as_str));
-        found.extend(has_synonyms_after_stacking(&self.settings).then_some("synonym"));
+        if has_synonyms_after_stacking(&self.settings) {
+            found.insert("synonym");
+        }
         found
     }
 }

@@ -18,7 +18,9 @@ pub(crate) fn copy(index: &IndexMetadata, shard: u32, copy: &ShardRouting, copie
         text += &format!(", recovery_source[{}]", recovery_source(copy, index, shard));
     }
     text += &format!(", s[{state}]");
-    if let Some(id) = copy.allocation_id.as_ref().filter(|_| copy.is_assigned()) {
+    if copy.is_assigned()
+        && let Some(id) = copy.allocation_id.as_ref()
+    {
         let relocation = target.and_then(|target| target.allocation_id.as_ref()).map(|id| format!(", rId={id}")).unwrap_or_default();
         text += &format!(", a[id={id}{relocation}]");
     }

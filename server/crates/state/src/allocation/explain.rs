@@ -150,7 +150,7 @@ pub fn explain(state: &ClusterState, meant: Option<&CopySelector>, include_yes: 
         shard,
         primary: describe::is_of_primary(copy, copies),
         state: if moving { "relocating" } else { state_word(copy.state) },
-        unassigned: copy.unassigned.clone().filter(|_| !copy.is_started()),
+        unassigned: if copy.is_started() { None } else { copy.unassigned.clone() },
         current: known.map(|node| (node.clone(), rank)),
         outlook,
     })

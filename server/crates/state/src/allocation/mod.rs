@@ -316,7 +316,9 @@ impl Allocation<'_> {
         let Some(why) = copy.unassigned.as_ref().filter(|why| why.failed_attempts == 0) else { return false };
         let Some(home) = self.home_of(copy) else {
             let is_delayed = why.delayed_until.is_some_and(|until| until > self.facts.at_millis);
-            self.waits.extend(is_delayed.then_some(Wait::Delayed));
+            if is_delayed {
+                self.waits.push(Wait::Delayed);
+            }
             return is_delayed;
         };
         match self.verdict(position, &home) {
@@ -372,7 +374,7 @@ impl Allocation<'_> {
         }
         let tried = copy.unassigned.as_ref().map_or(0, |why| why.failed_attempts);
         // The data on the previous node is worth a few attempts, but not all of them: the disk may be full or broken.
-        let home = self.home_of(copy).filter(|_| tried < HOME_ATTEMPTS);
+        let home = if tried < HOME_ATTEMPTS { self.home_of(copy) } else { None };
         // The delay ends when the node rejoins, even if it now holds another copy.
         let is_usable = |node: &NodeId| self.routing_nodes.nodes.get(node).is_some_and(|node| node.disk_fault.is_none());
         let away = |why: &&Unassigned| !why.last_node.as_ref().is_some_and(is_usable);
@@ -386,7 +388,7 @@ impl Allocation<'_> {
                 Verdict::Yes => {
                     // An in-sync copy keeps its allocation id: it lacks only later operations.
                     let copy = &self.copies[position];
-                    let kept = copy.allocation_id.clone().filter(|_| self.is_in_sync(copy));
+                    let kept = if self.is_in_sync(copy) { copy.allocation_id.clone() } else { None };
                     let id = kept.unwrap_or_else(|| self.facts.allocation_id());
                     return self.place(position, home, id);
                 }

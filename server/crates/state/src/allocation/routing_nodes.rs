@@ -221,7 +221,10 @@ impl RoutingNodes {
 
     /// Counts the recovery of an initializing copy against the nodes involved.
     fn count_recovery(&mut self, copies: &[ShardRouting], copy: &ShardRouting, by: isize) {
-        let Some(node) = copy.node.as_ref().filter(|_| copy.state == CopyState::Initializing) else { return };
+        if copy.state != CopyState::Initializing {
+            return;
+        }
+        let Some(node) = copy.node.as_ref() else { return };
         if copy.primary {
             if let Some(view) = self.nodes.get_mut(node) {
                 shift(if copy.rank.is_some() { &mut view.copied_primaries } else { &mut view.initial_primaries }, by);

@@ -89,7 +89,9 @@ impl ClusterState {
             let bytes_of = |source: u32| shard_bytes(self.copies(uuid, source));
             primary.shard_bytes = sources.clone().map(bytes_of).fold(0, u64::saturating_add);
             // The node of the first source links its files, which takes no space.
-            if let Some(node) = self.primary_node(uuid, sources.start).filter(|_| bytes_of(sources.start) > 0) {
+            if let Some(node) = self.primary_node(uuid, sources.start)
+                && bytes_of(sources.start) > 0
+            {
                 primary.bytes_on_nodes.insert(node.clone(), bytes_of(sources.start));
             }
         }

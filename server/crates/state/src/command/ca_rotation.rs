@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// Stores a rotation, if it is one step ahead of the stored one. Needs feature level 12.
+/// Stores a rotation, if it is one step ahead of the stored one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RotateCa(pub Arc<CaRotation>);
 

@@ -1,4 +1,4 @@
-//! Records the usage of disks and the sizes of shards, by which allocation knows what fits where. Needs feature level 13.
+//! Records the usage of disks and the sizes of shards, by which allocation knows what fits where.
 
 use super::Facts;
 use super::shards::copies_of;

@@ -24,10 +24,10 @@ impl UpdateFaultyDisks {
             let details = state.blocking_disk_fault(&node).map(|fault| format!("the disk of its node {fault}")).unwrap_or_default();
             // A stall may end within seconds, and copying all shards of the node could stall the next one.
             let may_return = state.blocking_disk_fault(&node).is_some_and(crate::DiskFault::is_outage);
-            let delayed_until = state
-                .index_by_uuid(&uuid)
-                .filter(|_| may_return)
-                .map(|index| facts.at_millis + super::nodes::delay_millis(&index.settings));
+            let delayed_until = match state.index_by_uuid(&uuid) {
+                Some(index) if may_return => Some(facts.at_millis + super::nodes::delay_millis(&index.settings)),
+                _ => None,
+            };
             let copies = copies_of(state, &uuid, shard)?;
             copies.retain(|copy| !copy.is_target() || copy.node.as_ref() != Some(&node));
             // As when a node leaves, the copy stays in sync until its primary writes without it.

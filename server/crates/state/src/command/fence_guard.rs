@@ -12,6 +12,7 @@ use crate::synchronous::PartState;
 use crate::view::{FenceKind, WriteFence};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result, feature_level, planted};
 
 /// Why a command may lift a write fence. Its submitter has the evidence.
@@ -160,11 +161,8 @@ fn check_promoted_members(before: &ClusterState, after: &ClusterState) -> Result
             }
             None | Some(_) => continue,
         };
-        return Err(Error::illegal_argument(format!(
-            "a member of replication group [{}] was promoted, and cluster [{}] would take writes for it again; bring it back with _start, \
-             delete it, or {remedy}",
-            group.name, group.peer.name
-        )));
+        return Err(Error::illegal_argument(format!("a member of {} was promoted, and cluster [{}] would take writes for it again; bring it back with _start, \
+             delete it, or {remedy}", named_group(&group.name), group.peer.name)));
     }
     Ok(())
 }

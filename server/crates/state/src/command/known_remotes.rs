@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::Result;
 
-/// Changes the addresses and the CAs of another cluster in one step. Needs feature level 12.
+/// Changes the addresses and the CAs of another cluster in one step.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct UpdateRemotes {
     /// The entries to store or drop, by alias.

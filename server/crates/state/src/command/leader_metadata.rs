@@ -19,7 +19,7 @@ pub(super) fn take_mapping(state: &mut ClusterState, name: &str, leader: &IndexM
 
 /// Applies the settings, with the follower's overrides. The replica count is unchanged if `facts` is `None` or more replicas do not fit.
 pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>, name: &str, leader: &IndexMetadata) {
-    let is_member = state.replications.get(name).is_some_and(|entry| entry.taken.is_some());
+    let is_member = state.replications.get(name).is_some_and(|entry| entry.is_in_group());
     if is_member {
         take_state(state, name, leader);
     }
@@ -75,7 +75,9 @@ fn change_settings(state: &mut ClusterState, facts: Option<&mut Facts>, name: &s
     }
     update.changes.remove(NUMBER_OF_REPLICAS.key);
     update.changes.remove(AUTO_EXPAND_REPLICAS.key);
-    if let Some(index) = state.indices.get_mut(name).filter(|_| !update.changes.is_empty()).map(Arc::make_mut) {
+    if !update.changes.is_empty()
+        && let Some(index) = state.indices.get_mut(name).map(Arc::make_mut)
+    {
         Arc::make_mut(&mut index.settings).apply(&update.changes);
         index.settings_version += 1;
     }
@@ -105,7 +107,7 @@ pub(super) fn set_state(index: &mut IndexMetadata, to: IndexState) {
 
 /// Applies the aliases, except those whose name is taken by a local index or data stream, and the rollovers that have moved them.
 pub(super) fn take_aliases(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
-    let is_taken_with_group = state.replications.get(name).is_some_and(|entry| entry.taken.is_some());
+    let is_taken_with_group = state.replications.get(name).is_some_and(|entry| entry.is_in_group());
     if let Some(index) = state.indices.get_mut(name).filter(|index| is_taken_with_group && index.rollover_info != leader.rollover_info) {
         Arc::make_mut(index).rollover_info.clone_from(&leader.rollover_info);
     }

@@ -32,7 +32,6 @@ mod leader_metadata;
 pub mod lifecycle;
 mod migration;
 mod migration_step;
-mod new_mappings;
 mod nodes;
 pub mod notifications;
 pub mod operations;

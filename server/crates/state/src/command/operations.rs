@@ -8,6 +8,7 @@ use crate::operations::{Consent, Definition, Kind, Operation, Operations, Outcom
 use crate::standby::SAVED_OBJECTS_INDEX;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, Result, feature_level};
 
 /// How many operations run at once.
@@ -138,7 +139,7 @@ fn replace_peer(state: &mut ClusterState, name: &str, lost: &str, peer: &Peer) -
     let group = state.group(name)?;
     let is_handed_over = state.operations.running().any(|operation| operation.is_fence() && operation.scope.group() == Some(name));
     if group.is_followed() || group.peer.uuid != lost || state.candidacy(name).is_some() || is_handed_over {
-        return Err(Error::IllegalState { reason: format!("replication group [{name}] was changed meanwhile") });
+        return Err(Error::IllegalState { reason: format!("{} was changed meanwhile", named_group(name)) });
     }
     let members: Vec<IndexUuid> = state.members_of(group).into_iter().map(|index| index.uuid.clone()).collect();
     let version = state.version;

@@ -30,7 +30,10 @@ pub(super) fn apply_now(
     overrides: &Settings,
     chosen: fn(&str) -> bool,
 ) -> Result<()> {
-    let Some(entry) = state.replications.get(name).filter(|_| state.feature_level >= feature_level::FOLLOWER_PLACEMENT) else {
+    if state.feature_level < feature_level::FOLLOWER_PLACEMENT {
+        return Ok(());
+    }
+    let Some(entry) = state.replications.get(name) else {
         return Ok(());
     };
     let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { return Ok(()) };

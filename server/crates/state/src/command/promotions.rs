@@ -91,14 +91,19 @@ fn record_index(state: &mut ClusterState, facts: &Facts, entry: &ReplicationEntr
     let position = position.unwrap_or_else(|| begin(state, facts, occasion, (&entry.leader_alias, &entry.leader_cluster), None));
     let record = Arc::make_mut(&mut Arc::make_mut(&mut state.promotions).history[position]);
     record.count += 1;
-    record.indices.extend((record.count <= NAMES_MAX).then_some(name));
+    if record.count <= NAMES_MAX {
+        record.indices.push(name);
+    }
     let number = record.number;
     split_index(state, number, entry);
 }
 
 /// Records the promotion of a group, which has turned `before` into `state`.
 pub(super) fn record_group(before: &ClusterState, state: &mut ClusterState, facts: &Facts, command: &PromoteGroup) {
-    let Some(group) = before.groups.get(&command.group).filter(|_| state.feature_level >= feature_level::PROMOTION_RECORDS) else { return };
+    if state.feature_level < feature_level::PROMOTION_RECORDS {
+        return;
+    }
+    let Some(group) = before.groups.get(&command.group) else { return };
     let cause = if is_switching(before, |scope| scope.group() == Some(group.name.as_str())) {
         Cause::Switchover
     } else if before.candidacy(&group.name).is_some_and(|candidacy| candidacy.is_holder() && candidacy.record().phase == Phase::Taken) {
@@ -175,7 +180,10 @@ fn begin(state: &mut ClusterState, facts: &Facts, occasion: Occasion, (alias, cl
 
 /// Notes the split of a promoted index. One with a history of its own has shared none that could split.
 fn split_index(state: &mut ClusterState, number: u64, entry: &ReplicationEntry) {
-    let Some(index) = state.live_index(&entry.follower_uuid).filter(|_| !entry.has_own_history()) else { return };
+    if entry.has_own_history() {
+        return;
+    }
+    let Some(index) = state.live_index(&entry.follower_uuid) else { return };
     let promoted = NamedIndex { name: index.name.clone(), uuid: index.uuid.clone() };
     let former = NamedIndex { name: entry.leader_index.clone(), uuid: entry.leader_uuid.clone() };
     let peer = Peer { uuid: entry.leader_cluster.clone(), name: entry.leader_alias.clone() };

@@ -5,6 +5,7 @@ use super::retired::{delete_with_leader, retire};
 use super::shards::random_term_in_next_block;
 use super::streams::refuse_sources_in_use;
 use super::{CreateIndex, Facts, WantedDeltas};
+use crate::pause_cause::PauseCause;
 use crate::groups::Group;
 use crate::lineage::Contact;
 use crate::recovery_order::RecoveryRank;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::LEADER_INDEX;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 
 /// Creates a follower of an index in another cluster.
@@ -84,6 +86,9 @@ pub struct PauseReplication {
     pub state: ReplicationState,
     /// The human-readable reason.
     pub reason: String,
+    /// The cause of a pause. A failed start has none, nor has a command of release 0.13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<PauseCause>,
     /// The entry's epoch as the submitter saw it; `None` for a user request.
     pub epoch: Option<u64>,
 }
@@ -153,7 +158,7 @@ impl StartReplication {
         let contact = Contact::at(state, self.leader_position.as_ref());
         let is_paused = |group: &&Arc<Group>| group.is_paused() && group.has_follower(&self.follower_index, &self.entry(0, contact));
         if let Some(group) = state.groups.values().find(is_paused) {
-            return Err(Error::illegal_argument(format!("replication group [{}] is paused; resume it first", group.name)));
+            return Err(Error::illegal_argument(format!("{} is paused; resume it first", named_group(&group.name))));
         }
         let epoch = match state.replications.get(&self.follower_index) {
             // A failed start that left no index does not block a new start.
@@ -214,6 +219,7 @@ impl StartReplication {
             epoch,
             state: ReplicationState::Running,
             reason: "User initiated".into(),
+            pause_cause: None,
             still_since_millis: None,
             leader_alias: self.leader_alias.clone(),
             leader_index: self.leader_index.clone(),
@@ -248,6 +254,7 @@ pub(super) fn stale(index: &str) -> Error {
 
 impl PauseReplication {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
+        let cause = self.cause.and_then(|cause| cause.stored_at(state.feature_level));
         let entry = entry_of(state, &self.follower_index)?;
         if self.epoch.is_some_and(|epoch| epoch != entry.epoch) {
             return Err(stale(&self.follower_index));
@@ -261,6 +268,7 @@ impl PauseReplication {
         let entry = Arc::make_mut(entry);
         entry.state = self.state;
         entry.reason.clone_from(&self.reason);
+        entry.pause_cause = cause;
         entry.still_since_millis = Some(facts.at_millis);
         entry.epoch += 1;
         let uuid = entry.follower_uuid.clone();
@@ -281,6 +289,7 @@ impl ResumeReplication {
         let entry = Arc::make_mut(entry);
         entry.state = ReplicationState::Running;
         entry.reason = "User initiated".into();
+        entry.pause_cause = None;
         entry.still_since_millis = None;
         entry.epoch += 1;
         if !self.deltas.shards.is_empty() {
@@ -339,7 +348,7 @@ impl StopReplication {
         if state.feature_level >= tandem_common::feature_level::FOLLOWER_PLACEMENT {
             index.own_filters = crate::node_filters::overridden(&entry.overrides);
         }
-        if state.feature_level >= tandem_common::feature_level::OVERRIDES_BY_CLUSTER && entry.taken.is_some() {
+        if state.feature_level >= tandem_common::feature_level::OVERRIDES_BY_CLUSTER && entry.is_in_group() {
             index.own_filters.extend(crate::overrides::with_unknown_value(index, &entry));
         }
         index.origin = IndexOrigin::Empty;

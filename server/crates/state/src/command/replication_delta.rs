@@ -108,6 +108,7 @@ impl FollowAgain {
             epoch: self.metadata.epoch,
             state: ReplicationState::Running,
             reason: "User initiated".into(),
+            pause_cause: None,
             still_since_millis: None,
             leader_alias: self.leader_alias.clone(),
             leader_index: self.leader_index.clone(),
@@ -181,7 +182,7 @@ pub struct WantedDeltas {
     /// The leader's full mapping, as in [`FollowAgain`]; `None` if `shards` is empty or the resync is lossless.
     #[serde(default)]
     pub mapping: Option<Mapping>,
-    /// As in [`ShardDelta::Wanted`]. It needs feature level 12.
+    /// As in [`ShardDelta::Wanted`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_lossless: bool,
 }
@@ -394,7 +395,7 @@ mod tests {
     fn a_delta_resync_waits_while_its_index_is_paused_and_is_dropped_when_replication_stops() {
         let mut state = two_nodes();
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
-        let pause = PauseReplication { follower_index: "f".into(), state: ReplicationState::Paused, reason: "r".into(), epoch: Some(1) };
+        let pause = PauseReplication { follower_index: "f".into(), state: ReplicationState::Paused, reason: "r".into(), cause: None, epoch: Some(1) };
         Command::PauseReplication(pause).apply(&mut state, &mut facts()).unwrap();
         let deltas = WantedDeltas { id: 9, shards: vec![1], ..WantedDeltas::default() };
         Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas, restored_leader: None })

@@ -186,7 +186,7 @@ impl SyncFollower {
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let entry = entry_of(state, &self.follower_index)?;
-        if entry.epoch != self.epoch || entry.state != ReplicationState::Running || entry.taken.is_some() {
+        if entry.epoch != self.epoch || entry.state != ReplicationState::Running || entry.is_in_group() {
             return Err(stale(&self.follower_index));
         }
         let entry = Arc::clone(entry);

@@ -172,7 +172,10 @@ impl RerouteCommand {
         };
         let Some(index) = state.indices.get(index) else { return Duration::ZERO };
         let served = index.shards.get(*shard as usize).is_some_and(|shard| !shard.in_sync.is_empty());
-        let lost = state.primary(&index.uuid, *shard).and_then(|copy| copy.unassigned.as_ref()).filter(|_| served);
+        if !served {
+            return Duration::ZERO;
+        }
+        let lost = state.primary(&index.uuid, *shard).and_then(|copy| copy.unassigned.as_ref());
         // If the clock was set back, assume that no time has passed.
         let since = |at: i64| Duration::from_millis(u64::try_from(now - at).unwrap_or(0));
         lost.map_or(Duration::ZERO, |why| FENCED_AFTER.saturating_sub(since(why.at_millis)))

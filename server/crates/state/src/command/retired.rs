@@ -25,7 +25,7 @@ pub struct RestoreRetired {
 impl RestoreRetired {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.refuse_followed_stream(&self.name, state.retired.get(&self.uuid).and_then(|retired| retired.leader.as_ref()))?;
-        let aliases = state.retired.get(&self.uuid).filter(|_| self.with_aliases).map(|retired| retired.aliases.clone());
+        let aliases = if self.with_aliases { state.retired.get(&self.uuid).map(|retired| retired.aliases.clone()) } else { None };
         let source = state.retired.get(&self.uuid).map(|retired| CopySource::new(state, &retired.index, retired.aliases.keys()));
         reinstate(state, facts, &self.uuid, &self.name, false)?;
         for (name, mut alias) in aliases.into_iter().flatten() {

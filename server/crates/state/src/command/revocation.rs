@@ -5,7 +5,7 @@ use crate::trust::trusted_clusters;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Changes whether the cluster with a UUID is revoked. Needs feature level 12.
+/// Changes whether the cluster with a UUID is revoked.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Revocation {
     /// Ends its trust, and refuses all its calls.

@@ -50,7 +50,9 @@ pub(super) fn place_aliases(state: &mut ClusterState) {
         let Some(entry) = state.replications.get_mut(&name).map(Arc::make_mut) else { continue };
         let uuid = entry.follower_uuid.clone();
         // A group that was put meanwhile has given its members their aliases.
-        if let Some(due) = entry.aliases_due.take().filter(|_| entry.taken.is_none()) {
+        if let Some(due) = entry.aliases_due.take()
+            && !entry.is_in_group()
+        {
             // Only the entry can remember an alias whose name is taken. A delayed follower has its aliases from its journal.
             let is_taken = |alias: &String| entry.aliases_withheld.contains_key(alias) && state.indices.contains_key(alias);
             if due.keys().any(is_taken) && !state.delays.journals.contains_key(&uuid) {
@@ -70,7 +72,7 @@ pub(super) fn place_aliases(state: &mut ClusterState) {
 
 /// Returns the followers outside a group that are being replaced.
 fn sources(state: &ClusterState) -> Vec<(String, Replacements)> {
-    let sources = state.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && entry.taken.is_none());
+    let sources = state.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && !entry.is_in_group());
     sources.map(|(name, entry)| (name.clone(), entry.replaced_by.clone())).collect()
 }
 
@@ -89,7 +91,8 @@ fn withhold_aliases(state: &mut ClusterState) {
     for (name, entry) in copies {
         let mut withheld = entry.aliases_withheld.clone();
         withheld.retain(|alias, holder| state.withholds(&entry, alias, holder));
-        if let Some(mut aliases) = state.live_index(&entry.follower_uuid).filter(|_| !withheld.is_empty()).map(|copy| copy.aliases.clone())
+        if !withheld.is_empty()
+            && let Some(mut aliases) = state.live_index(&entry.follower_uuid).map(|copy| copy.aliases.clone())
         {
             remember_due(state, &name);
             aliases.retain(|alias, _| !withheld.contains_key(alias));
@@ -117,12 +120,14 @@ pub(super) fn stop(state: &mut ClusterState, command: &StopReplication) -> Resul
         let is_complete = |one: &Replacement| !one.needs_operations() && state.has_copied(one);
         let before = replacements.len();
         replacements.retain(|_, one| !((source == *stopped || one.index == *stopped) && is_complete(one)));
-        if let Some(entry) = state.replications.get_mut(&source).filter(|_| replacements.len() < before) {
+        if replacements.len() < before
+            && let Some(entry) = state.replications.get_mut(&source)
+        {
             Arc::make_mut(entry).replaced_by = replacements;
             place_aliases(state);
         }
     }
-    let entry = state.replications.get(stopped).filter(|entry| entry.taken.is_none()).cloned();
+    let entry = state.replications.get(stopped).filter(|entry| !entry.is_in_group()).cloned();
     command.give_up(state)?;
     if let Some((entry, source)) = entry.as_ref().and_then(|entry| Some((entry, state.live_index(&entry.follower_uuid)?.clone()))) {
         for replacement in entry.replaced_by.values() {
@@ -206,7 +211,7 @@ mod tests {
     fn aliases_are_awaited_only_while_the_source_and_the_copy_go_on() {
         let pause = |name: &str| {
             let (follower_index, reason) = (name.to_owned(), String::new());
-            Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: None })
+            Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, cause: None, epoch: None })
         };
         let before = replaced_by(Replacement::default());
         assert_eq!(["v1", "v2", "other"].map(|name| before.copy_awaiting_aliases(name)), [Some("v2"), Some("v2"), None]);

@@ -14,6 +14,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::error::BlockReason;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result};
 
 /// Separates the UUID of a cluster from the id of its last unsafe bootstrap.
@@ -91,11 +92,8 @@ impl ClusterState {
         let is_unvalidated = self.unsafe_bootstrap.as_ref()?.unvalidated_groups.contains(&group.name)
             && self.candidacy(&group.name).is_none_or(|candidacy| candidacy.is_holder() || !self.enforces_lead(candidacy));
         is_unvalidated.then(|| {
-            format!(
-                "replication group [{}] may lack acknowledged writes after an unsafe bootstrap; fail over to cluster [{}], or accept that \
-                 with `tandem replication keep`",
-                group.name, group.peer.name
-            )
+            format!("{} may lack acknowledged writes after an unsafe bootstrap; fail over to cluster [{}], or accept that \
+                 with `tandem replication keep`", named_group(&group.name), group.peer.name)
         })
     }
 

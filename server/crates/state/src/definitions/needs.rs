@@ -30,8 +30,12 @@ fn named_in(kind: Kind, body: &Value) -> Vec<(Kind, &Value)> {
     } else if kind == Kind::IngestPipeline {
         for (processor, options) in all_processors(body) {
             let is_called = processor == "pipeline" && options["name"].as_str().is_some_and(|name| !name.contains("{{"));
-            named.extend(is_called.then_some((Kind::IngestPipeline, &options["name"])));
-            named.extend((processor == "script").then_some((Kind::Script, &options["id"])));
+            if is_called {
+                named.push((Kind::IngestPipeline, &options["name"]));
+            }
+            if processor == "script" {
+                named.push((Kind::Script, &options["id"]));
+            }
             named.push((Kind::Script, &options["if"]["id"]));
         }
     }
@@ -66,7 +70,10 @@ fn needed_by<'a>(state: &ClusterState, indices: impl IntoIterator<Item = &'a Ind
         ]
     });
     let named = named.filter(|(_, id)| !id.is_empty() && *id != "_none").map(|(kind, id)| (kind, id.to_owned())).collect();
-    with_needs(named, &|kind, id| state.ingest_pipelines.get(id).filter(|_| kind == Kind::IngestPipeline).map(|body| Value::clone(body)))
+    with_needs(named, &|kind, id| match kind {
+        Kind::IngestPipeline => state.ingest_pipelines.get(id).map(|body| Value::clone(body)),
+        _ => None,
+    })
 }
 
 /// The definitions that an index needs to behave as it did on its leader, and that this cluster lacks.

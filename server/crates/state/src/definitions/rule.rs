@@ -1,7 +1,6 @@
 //! The definitions that an auto-follow rule takes. Deletions are not replicated, because the follower may have had a definition first.
 
 use super::{Change, Definitions, Kind, with_needs};
-use crate::standby::follower_level::processor_unknown_at;
 use crate::{ClusterState, FollowRule, Templates};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -25,22 +24,6 @@ impl KeptDefinitions {
     pub fn of(state: &ClusterState) -> Self {
         let policies = state.lifecycle.policies.iter().map(|(id, policy)| (id.clone(), policy.definition.clone())).collect();
         Self { pipelines: state.ingest_pipelines.clone(), scripts: Arc::clone(&state.scripts), policies }
-    }
-
-    /// Returns those that the rules of a follower of feature level `level` may copy. The pipelines that it cannot run are left out, with
-    /// those that call them.
-    pub fn for_rule_at(state: &ClusterState, level: u32) -> Self {
-        let mut sent = Self::of(state);
-        let pipelines = &state.ingest_pipelines;
-        let is_unknown = |id: &str| pipelines.get(id).is_some_and(|pipeline| processor_unknown_at(pipeline, level).is_some());
-        if pipelines.keys().any(|id| is_unknown(id)) {
-            let body_of = |_: Kind, id: &str| pipelines.get(id).map(|body| Value::clone(body));
-            sent.pipelines.retain(|id, _| {
-                let needed = with_needs(vec![(Kind::IngestPipeline, id.clone())], &body_of);
-                !needed.iter().any(|(kind, name)| *kind == Kind::IngestPipeline && is_unknown(name))
-            });
-        }
-        sent
     }
 
     fn with(&self, templates: &Templates) -> Definitions {

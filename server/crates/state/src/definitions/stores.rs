@@ -94,7 +94,9 @@ pub(super) const AWAITED_PIPELINES: Store = Store {
     read: |state| Some(texts(state.awaited_pipelines.iter().map(|id| (id, true)))),
     write: |state, change| {
         state.awaited_pipelines.remove(&change.name);
-        state.awaited_pipelines.extend(change.text.is_some().then(|| change.name.clone()));
+        if change.text.is_some() {
+            state.awaited_pipelines.insert(change.name.clone());
+        }
         Ok(())
     },
     may_differ: |one, other| one.awaited_pipelines != other.awaited_pipelines,

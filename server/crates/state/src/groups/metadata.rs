@@ -47,6 +47,12 @@ pub struct TakenMetadata {
 }
 
 impl ReplicationEntry {
+    /// Whether the follower is in a group that brings its metadata. Behind a REST leader, members
+    /// fetch their own and do not count; [`ClusterState::group_of_follower`] finds those too.
+    pub fn is_in_group(&self) -> bool {
+        self.taken.is_some()
+    }
+
     /// Whether this member of a group stays although its leader index is gone.
     pub fn is_marked_deleted(&self) -> bool {
         self.taken.as_ref().is_some_and(|taken| taken.is_deleted)
@@ -104,7 +110,10 @@ impl MetadataPart {
 impl Group {
     /// Returns what the follower has confirmed, if changes of the metadata in this cluster wait for it.
     pub fn awaited_metadata(&self) -> Option<&MetadataPart> {
-        self.confirmed.as_ref().filter(|_| self.options.synchronous && !self.is_followed())
+        if !self.options.synchronous || self.is_followed() {
+            return None;
+        }
+        self.confirmed.as_ref()
     }
 }
 

@@ -18,12 +18,14 @@ pub use promoted_standby::{PromotedStandby, Unreplicated};
 pub use replacements::{Replacement, Replacements, Source};
 
 use super::alter::final_name;
+use super::pause_cause::PauseCause;
 use super::streams::split_backing_name;
 use super::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, Result};
 
 /// The maximum number of groups in a cluster.
@@ -52,6 +54,9 @@ pub struct Group {
     pub promotions: u64,
     /// Why the group is paused; empty if it is not.
     pub reason: String,
+    /// The cause of the pause, if it was stored. Read it through [`Self::pause_cause`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pause_cause: Option<PauseCause>,
     /// The consistent points that were taken on the leader. Only the follower stores them.
     #[serde(rename = "moments")]
     pub points: ConsistentPoints,
@@ -122,11 +127,10 @@ pub struct GroupOptions {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub forward_requests: bool,
     /// Whether a cluster refuses to read its own copy while the other one leads without it. It has an effect only with `synchronous` and
-    /// `forward_requests`, and needs feature level 12.
+    /// `forward_requests`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuse_stale_reads: bool,
-    /// Whether a leader without automatic failover refuses writes once it knows that its standby was promoted. It needs `forward_requests`
-    /// and feature level 13.
+    /// Whether a leader without automatic failover refuses writes once it knows that its standby was promoted. It needs `forward_requests`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuse_writes_if_replaced: bool,
     /// Automatic failover; `None` if it is off.
@@ -220,6 +224,11 @@ impl Group {
         self.rule.paused
     }
 
+    /// Returns why the group is paused, if it is.
+    pub fn pause_cause(&self) -> Option<PauseCause> {
+        self.is_paused().then(|| PauseCause::stored_or_parsed(self.pause_cause, &self.reason))
+    }
+
     /// Whether this cluster follows the group with a delay.
     pub fn is_delayed(&self) -> bool {
         self.is_followed() && !self.options.apply_delay.is_zero()
@@ -296,7 +305,7 @@ impl ClusterState {
     /// # Errors
     /// `resource_not_found_exception`.
     pub fn group(&self, name: &str) -> Result<&Arc<Group>> {
-        self.groups.get(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("replication group [{name}] does not exist") })
+        self.groups.get(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("{} does not exist", named_group(name)) })
     }
 
     /// Looks up a group that this cluster follows.
@@ -308,7 +317,7 @@ impl ClusterState {
         if group.is_followed() {
             return Ok(group);
         }
-        Err(Error::illegal_argument(format!("this cluster leads replication group [{name}]; send the request to its follower")))
+        Err(Error::illegal_argument(format!("this cluster leads {}; send the request to its follower", named_group(name))))
     }
 
     /// Returns the group that the follower index `name` is a member of.
@@ -368,7 +377,7 @@ impl ClusterState {
 
     /// Returns a group for modification.
     pub(crate) fn group_mut(&mut self, name: &str) -> Result<&mut Group> {
-        let missing = || Error::ResourceNotFound { reason: format!("replication group [{name}] does not exist") };
+        let missing = || Error::ResourceNotFound { reason: format!("{} does not exist", named_group(name)) };
         self.groups.get_mut(name).map(Arc::make_mut).ok_or_else(missing)
     }
 }

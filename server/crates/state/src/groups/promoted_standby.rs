@@ -3,6 +3,7 @@
 //! No lease stops such a leader, so it asks its standby. Once it has stored that it was replaced, it refuses writes until it follows, or
 //! until an operator removes the pair. No later answer ends the refusal, because that may come from an old copy of the standby.
 
+use tandem_common::wording::named_group;
 use super::Group;
 use crate::ClusterState;
 use crate::lead::{Blocked, LEAD_BLOCK};
@@ -50,12 +51,12 @@ impl Group {
     pub fn replacement_refusal(&self) -> Option<(Blocked, String)> {
         let Self { name, peer, .. } = self;
         if self.is_replaced() {
-            let reason = format!("replication group [{name}] is led by cluster [{}], which has replaced this one", peer.name);
+            let reason = format!("{} is led by cluster [{}], which has replaced this one", named_group(name), peer.name);
             return Some((Blocked::LedElsewhere, reason));
         }
         if self.must_ask_standby {
             let reason =
-                format!("this cluster has just started, and asks whether cluster [{}] leads replication group [{name}]", peer.name);
+                format!("this cluster has just started, and asks whether cluster [{}] leads {}", peer.name, named_group(name));
             return Some((Blocked::Opening, reason));
         }
         None

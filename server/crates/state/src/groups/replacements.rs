@@ -69,7 +69,10 @@ impl ClusterState {
 
     /// Whether `holder` still keeps one of its [withheld aliases](ReplicationEntry::aliases_withheld) from a follower.
     pub fn withholds(&self, entry: &ReplicationEntry, alias: &str, holder: &IndexUuid) -> bool {
-        let Some(holder) = self.live_index(holder).filter(|_| entry.taken.is_none()) else { return false };
+        if entry.is_in_group() {
+            return false;
+        }
+        let Some(holder) = self.live_index(holder) else { return false };
         if holder.name == alias {
             return entry.aliases_due.as_ref().is_some_and(|due| due.contains_key(alias));
         }
@@ -81,8 +84,8 @@ impl ClusterState {
     /// help.
     pub fn copy_awaiting_aliases(&self, index: &str) -> Option<&str> {
         let runs = |name: &str| self.replications.get(name).is_some_and(|entry| entry.state == ReplicationState::Running);
-        let sources = self.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && entry.taken.is_none());
-        sources.filter(|(name, entry)| runs(name) || PauseCause::of(&entry.reason) == PauseCause::LeaderMissing).find_map(
+        let sources = self.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && !entry.is_in_group());
+        sources.filter(|(name, entry)| runs(name) || entry.pause_cause() == Some(PauseCause::LeaderMissing)).find_map(
             |(source, entry)| {
                 let mut copies = entry.replaced_by.values().map(|replacement| replacement.index.as_str());
                 copies.find(|copy| (source == index || *copy == index) && runs(copy))

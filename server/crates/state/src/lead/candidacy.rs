@@ -2,6 +2,7 @@
 
 use super::{Lead, Phase, Record, Vote};
 use tandem_common::error::BlockReason;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, planted};
 
 /// The id of the block on the indices of a group whose leader lease this cluster does not hold.
@@ -112,7 +113,7 @@ impl<'a> Candidacy<'a> {
             Blocked::Expired => "has lost its quorum of voters".to_owned(),
             Blocked::StandbyInSync => format!("could fail over to cluster [{other}], which lacks the write"),
         };
-        format!("replication group [{}] {why} in epoch [{}]", record.group, record.epoch)
+        format!("{} {why} in epoch [{}]", named_group(&record.group), record.epoch)
     }
 
     /// Returns the error for a request to `index`.

@@ -14,6 +14,7 @@ use super::ClusterState;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result};
 
 /// The votes of this cluster, and the groups that it may lead.
@@ -99,10 +100,8 @@ impl Leads {
         if !self.groups.contains_key(group) {
             return Ok(());
         }
-        Err(Error::illegal_argument(format!(
-            "replication group [{group}] cannot {what} while it has failover; switch it off first with DELETE \
-             /_plugins/_replication/_group/{group}/_failover"
-        )))
+        Err(Error::illegal_argument(format!("{} cannot {what} while it has failover; switch it off first with DELETE \
+             /_plugins/_replication/_group/{group}/_failover", named_group(group))))
     }
 }
 

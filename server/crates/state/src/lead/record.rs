@@ -6,6 +6,7 @@ use super::Named;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tandem_common::wording::named_group_as;
 use tandem_common::{Error, Result};
 
 /// The shortest lease.
@@ -228,6 +229,6 @@ impl Record {
         } else {
             return Ok(());
         };
-        Err(Error::illegal_argument(format!("the failover record of group [{}] is invalid: {problem}", self.group)))
+        Err(Error::illegal_argument(format!("the failover record of {} is invalid: {problem}", named_group_as("group", &self.group))))
     }
 }

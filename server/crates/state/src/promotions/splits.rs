@@ -103,7 +103,10 @@ impl Split {
     pub fn local_name(&self, state: &ClusterState) -> String {
         match &self.shared {
             Shared::Group { name, pattern, .. } => {
-                state.groups.get(name).filter(|_| self.is_promoted_here).map_or_else(|| pattern.clone(), |group| group.local_pattern())
+                match state.groups.get(name) {
+                    Some(group) if self.is_promoted_here => group.local_pattern(),
+                    _ => pattern.clone(),
+                }
             }
             Shared::Index { promoted, former } => {
                 let here = if self.is_promoted_here { promoted } else { former };
@@ -172,10 +175,16 @@ impl ClusterState {
         let mut report = Report::default();
         for (id, split) in self.promotions.splits_with(peer) {
             if split.has_ended(self) {
-                report.ended.extend((!split.is_promoted_here).then(|| id.clone()));
+                if !split.is_promoted_here {
+                    report.ended.insert(id.clone());
+                }
             } else if !split.is_promoted_here || report.promoted.len() < REPORTED_MAX {
-                report.promoted.extend(split.is_promoted_here.then(|| (id.clone(), split.shared.clone())));
-                report.writable.extend(split.is_writable(self, without_lead).then(|| id.clone()));
+                if split.is_promoted_here {
+                    report.promoted.insert(id.clone(), split.shared.clone());
+                }
+                if split.is_writable(self, without_lead) {
+                    report.writable.insert(id.clone());
+                }
             }
         }
         report

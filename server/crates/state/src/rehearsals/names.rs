@@ -107,15 +107,20 @@ impl ClusterState {
     /// `illegal_argument_exception`.
     pub fn refuse_former_branch(&self, name: &str) -> Result<()> {
         self.refuse_contested(name)?;
-        if let Some(prefix) = self.leaders_prefix(name).filter(|_| self.rehearsal_over(name).is_none()) {
+        if let Some(prefix) = self.leaders_prefix(name)
+            && self.rehearsal_over(name).is_none()
+        {
             return Err(Error::illegal_argument(format!(
                 "[{name}] has the prefix [{prefix}] of a drill in the cluster that leads, so a write to it is not forwarded. Send it \
                  there; GET /_plugins/_replication/_rehearsals there lists the drills"
             )));
         }
-        let Some(prefix) = self.rehearsed_prefix(name).filter(|_| !self.is_rehearsal_name(name) || index_names::exists(self, name)) else {
+        let Some(prefix) = self.rehearsed_prefix(name) else {
             return Ok(());
         };
+        if self.is_rehearsal_name(name) && !index_names::exists(self, name) {
+            return Ok(());
+        }
         let forwards = |group: &Arc<Group>| group.is_followed() && group.options.forward_writes;
         let is_forwarded = if index_names::exists(self, name) {
             let mut indices = index_names::write_index(self, name).into_iter().chain(self.alias(name));
@@ -137,8 +142,9 @@ impl ClusterState {
     /// # Errors
     /// `illegal_argument_exception`.
     pub fn refuse_reserved(&self, name: &str) -> Result<()> {
-        match self.reserved_prefix(name).filter(|_| self.rehearsal_over(name).is_none() && !index_names::exists(self, name)) {
+        match self.reserved_prefix(name) {
             None => Ok(()),
+            Some(_) if self.rehearsal_over(name).is_some() || index_names::exists(self, name) => Ok(()),
             Some(prefix) => Err(Error::illegal_argument(format!(
                 "[{name}] has the prefix [{prefix}] of a drill that is not open. To use the prefix for real indices, delete its \
                  reports and its schedule; GET /_plugins/_replication/_rehearsals lists them"

@@ -102,8 +102,12 @@ impl SecurityDocument {
         changes.extend(differences(&self.nodes_dn, &new.nodes_dn, Change::NodesDn));
         changes.extend(differences(&self.tenants, &new.tenants, Change::Tenant));
         changes.extend(differences(&self.former_users, &new.former_users, Change::FormerUser));
-        changes.extend((self.config != new.config).then(|| Change::Config(new.config.clone())));
-        changes.extend((self.audit != new.audit).then(|| Change::Audit(new.audit.clone())));
+        if self.config != new.config {
+            changes.push(Change::Config(new.config.clone()));
+        }
+        if self.audit != new.audit {
+            changes.push(Change::Audit(new.audit.clone()));
+        }
         changes
     }
 }

@@ -75,7 +75,7 @@ impl ClusterState {
         index.copy_sources().iter().any(|source| document.may_restrict(&source.names(self).collect::<Vec<_>>()))
     }
 
-    /// As [`IndexMetadata::check_follower_level`]. It also refuses a follower that would show what the rules of a copy's source hide.
+    /// Refuses a follower cluster of feature level `level` that would show what the rules of a copy's source hide.
     ///
     /// # Errors
     /// The index needs a higher level. Followers of every release pause on this error.
@@ -88,7 +88,7 @@ impl ClusterState {
                 feature_level::INHERITED_RULES
             )));
         }
-        index.check_follower_level(level)
+        Ok(())
     }
 }
 

@@ -94,10 +94,11 @@ pub fn owner_of<'n>(index: &str, name: &'n str) -> Option<&'n str> {
     }
     let mut parts = rest.strip_prefix('_')?.split('_');
     match (parts.next()?, parts.next()) {
-        (generation, None) => name.get(..index.len()).filter(|_| is_number(generation)),
-        (hash, Some(plain)) => {
-            name.get(..index.len() + hash.len() + plain.len() + 2).filter(|_| is_number(hash.strip_prefix('-').unwrap_or(hash)))
+        (generation, None) if is_number(generation) => name.get(..index.len()),
+        (hash, Some(plain)) if is_number(hash.strip_prefix('-').unwrap_or(hash)) => {
+            name.get(..index.len() + hash.len() + plain.len() + 2)
         }
+        _ => None,
     }
 }
 

@@ -64,7 +64,9 @@ fn set_member(state: &mut ClusterState, key: &str, member: Member) {
     let lifecycle = Arc::make_mut(&mut state.lifecycle);
     lifecycle.managed.retain(|uuid, _| *uuid != index.uuid && state.routing.contains_key(uuid));
     lifecycle.removed.remove(&index.uuid);
-    lifecycle.removed.extend(member.is_removed.then(|| index.uuid.clone()));
+    if member.is_removed {
+        lifecycle.removed.insert(index.uuid.clone());
+    }
     lifecycle.count_on_from(member.managed.as_ref().map(|managed| managed.revision));
     lifecycle.managed.extend(member.managed.map(|managed| (index.uuid.clone(), managed)));
 }

@@ -1,10 +1,10 @@
 //! A standby of the whole cluster: the follower of a group with the option `standby`, which also has its leader's
 //! [definitions](crate::definitions).
 
-pub(crate) mod follower_level;
 mod member;
 mod own;
 mod taking;
+mod withheld_users;
 
 pub use member::Member;
 pub use own::{OWN_ADMINISTRATOR, OwnEntries, is_carried_setting};

@@ -31,14 +31,20 @@ impl Taking {
         for Difference { kind, name, mismatch } in there.differences(&Definitions::of(state, group)) {
             match Kind::named(&kind) {
                 _ if own.keeps(&kind, &name) => {}
-                Some(Kind::Member) => members.extend((mismatch == Mismatch::Changed).then_some(name)),
+                Some(Kind::Member) => {
+                    if mismatch == Mismatch::Changed {
+                        members.insert(name);
+                    }
+                }
                 Some(Kind::Repository) if state.snapshots.is_in_use(&name) => taking.is_deferred = true,
                 Some(Kind::AnalysisFile) if mismatch == Mismatch::Extra && state.names_analysis_file(&name) => {}
                 _ => {
                     let change = there.change(&kind, &name);
                     let replaces = mismatch != Mismatch::Missing && !changes_only_timeline(state, &change);
                     taking.changes.push(change);
-                    taking.replaced.extend(replaces.then(|| Difference { kind, name, mismatch }.to_string()));
+                    if replaces {
+                        taking.replaced.push(Difference { kind, name, mismatch }.to_string());
+                    }
                 }
             }
         }
@@ -59,7 +65,10 @@ impl Taking {
 
 /// Whether `change` leaves the archive as it is but for its timeline. Every new leader begins one, so the former loses nothing by that.
 fn changes_only_timeline(state: &ClusterState, change: &Change) -> bool {
-    let Some(own) = state.archive.config.as_ref().filter(|_| change.kind == Kind::Archive.name()) else { return false };
+    if change.kind != Kind::Archive.name() {
+        return false;
+    }
+    let Some(own) = state.archive.config.as_ref() else { return false };
     change.read::<ArchiveConfig>().ok().flatten().is_some_and(|there| ArchiveConfig { timeline: own.timeline.clone(), ..there } == *own)
 }
 

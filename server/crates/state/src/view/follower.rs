@@ -87,7 +87,7 @@ impl ReplicationEntry {
 
     /// Returns why replication is paused, if it is.
     pub fn pause_cause(&self) -> Option<PauseCause> {
-        self.is_paused().then(|| PauseCause::of(&self.reason))
+        self.is_paused().then(|| PauseCause::stored_or_parsed(self.pause_cause, &self.reason))
     }
 }
 
@@ -97,7 +97,7 @@ impl ClusterState {
         let is_copied = || self.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.all_shards_have_started());
         match entry.state {
             ReplicationState::Failed => FollowerPhase::Failed,
-            ReplicationState::Paused => FollowerPhase::Paused(PauseCause::of(&entry.reason)),
+            ReplicationState::Paused => FollowerPhase::Paused(PauseCause::stored_or_parsed(entry.pause_cause, &entry.reason)),
             ReplicationState::Running if entry.is_marked_deleted() => FollowerPhase::LeaderDeleted,
             ReplicationState::Running if entry.is_resyncing() => FollowerPhase::Resyncing,
             ReplicationState::Running if is_copied() => FollowerPhase::Following,

@@ -19,7 +19,7 @@ pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject
         return no(move || format!("the disk of the node {fault}"));
     }
     let bytes = subject.bytes_needed(&node.node.id);
-    let too_small = node.space.filter(|_| !node.has_room_for(bytes));
+    let too_small = if node.has_room_for(bytes) { None } else { node.space };
     if let Some(said) = not_looked_at(routing_nodes) {
         return too_small
             .map_or(said, |space| no(move || format!("the shard does not fit on the only data node {}", figures(space, bytes))));
@@ -29,7 +29,9 @@ pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject
         let high = &routing_nodes.rules.disk_high;
         return no(move || above("high", DISK_HIGH.key, high, disk));
     }
-    if let Some(disk) = node.disk.filter(|_| !subject.is_new_primary()) {
+    if let Some(disk) = node.disk
+        && !subject.is_new_primary()
+    {
         let low = &routing_nodes.rules.disk_low;
         return no(move || above("low", DISK_LOW.key, low, disk));
     }
@@ -43,7 +45,10 @@ pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject
                 .into()
         });
     }
-    let Some(NodeSpace { usage, .. }) = node.space.filter(|_| bytes > 0) else { return yes(|| "enough disk for shard on node".into()) };
+    let usage = match node.space {
+        Some(NodeSpace { usage, .. }) if bytes > 0 => usage,
+        _ => return yes(|| "enough disk for shard on node".into()),
+    };
     yes(move || {
         let free = usage.available.saturating_sub(usage.arriving);
         let [free, size, left] = [free, bytes, free.saturating_sub(bytes)].map(format_bytes);

@@ -287,7 +287,7 @@ fn only_the_data_that_a_node_has_at_a_poll_make_it_a_new_node() {
 }
 
 #[test]
-fn a_margin_stays_enforced_across_a_restart_and_waits_for_the_feature_level() {
+fn a_margin_stays_enforced_across_a_restart() {
     let mut state = cluster(&["a", "b"]);
     let node = NodeId("a".into());
     let poll_large_disk = |state: &mut ClusterState, available_gb: u64| {
@@ -295,7 +295,6 @@ fn a_margin_stays_enforced_across_a_restart_and_waits_for_the_feature_level() {
             DiskUsage { total: 1_000 << 30, available: available_gb << 30, data: (1_000 - available_gb) << 30, ..DiskUsage::default() };
         let reports = [(node.clone(), DiskReport { usage, ..DiskReport::default() })].into();
         let command = Command::UpdateDiskUsage(update_for(state, &reports, 0).unwrap());
-        assert!(command.check_feature_level(&ClusterState { feature_level: feature_level::DISK_USAGE - 1, ..state.clone() }).is_err());
         apply(state, command).unwrap();
         state.disk_usage[&node].enforced_from
     };

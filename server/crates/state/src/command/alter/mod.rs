@@ -185,7 +185,10 @@ impl AlterChange {
                 next_revision(alter);
             }
             Self::Record(progress, step, detail) => {
-                let since = alter.waiting_since_millis.filter(|_| alter.step == *step).unwrap_or(facts.at_millis);
+                let since = match alter.waiting_since_millis {
+                    Some(since) if alter.step == *step => since,
+                    _ => facts.at_millis,
+                };
                 alter.waiting_since_millis = (!detail.is_empty() && state.feature_level >= feature_level::ALTER_QUEUES).then_some(since);
                 alter.progress = progress.clone();
                 alter.step = *step;

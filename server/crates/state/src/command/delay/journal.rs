@@ -89,9 +89,10 @@ pub(in crate::command) fn note_point(state: &mut ClusterState, group: &str, chan
 /// up.
 pub(in crate::command) fn note_following_again(state: &mut ClusterState, name: &str) {
     let Some(first_point) = state.group_of_follower(name).map(|group| group.points.last_id + 1) else { return };
-    let Some(follower) =
-        state.indices.get(name).filter(|_| state.feature_level >= feature_level::DELAY_ACROSS_FORKS).map(|index| index.uuid.clone())
-    else {
+    if state.feature_level < feature_level::DELAY_ACROSS_FORKS {
+        return;
+    }
+    let Some(follower) = state.indices.get(name).map(|index| index.uuid.clone()) else {
         return;
     };
     if state.delays.journals.contains_key(&follower) {

@@ -10,6 +10,7 @@ use crate::groups::{ConsistentPoint, Group};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, Result, SeqNo, feature_level};
 
 /// The point in time to which the indices of a delayed group are promoted.
@@ -68,7 +69,8 @@ pub(in crate::command) fn begin_promotion(
         let name = &stop.follower_index;
         let cut_points = state.indices.get(name).and_then(|index| way_back?.cut_points.get(&index.uuid));
         cut(state, &group, stop, cut_points.map(Vec::as_slice).unwrap_or_default())?;
-        let exact = point.filter(|_| chosen.is_some() && cut_points.is_some_and(|cut_points| cut_points.iter().all(Option::is_some)));
+        let cuts_every_shard = cut_points.is_some_and(|cut_points| cut_points.iter().all(Option::is_some));
+        let exact = if chosen.is_some() && cuts_every_shard { point } else { None };
         let renames = renames_of(state, name, point.map(Arc::as_ref), chosen.is_none());
         open(state, facts, name, exact.map(Arc::as_ref), !renames.is_empty());
         promotion.renames.extend(renames);
@@ -122,7 +124,7 @@ fn supersede_namesakes(state: &mut ClusterState, members: &[String], promoted: &
 }
 
 fn already_released(group: &Group) -> Error {
-    let reason = format!("replication group [{}] has released the chosen consistent point meanwhile; choose a later one", group.name);
+    let reason = format!("{} has released the chosen consistent point meanwhile; choose a later one", named_group(&group.name));
     Error::illegal_argument(reason)
 }
 
@@ -157,7 +159,9 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, point: Option<&
     }
     let leader = journal.metadata.last().cloned();
     release::release_all(state, Some(facts), name);
-    if let Some(leader) = leader.filter(|_| gets_its_name) {
+    if gets_its_name
+        && let Some(leader) = leader
+    {
         metadata::take_aliases(state, name, &leader);
     }
 }
@@ -167,7 +171,7 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, point: Option<&
 fn renames_of(state: &ClusterState, name: &str, point: Option<&ConsistentPoint>, is_newest: bool) -> Vec<(String, String)> {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return Vec::new() };
     // The group takes the metadata ahead of its consistent points.
-    let exists_now = entry.taken.as_ref().filter(|_| is_newest).map(|taken| !taken.is_deleted);
+    let exists_now = if is_newest { entry.taken.as_ref().map(|taken| !taken.is_deleted) } else { None };
     let name_then =
         if is_newest { Some(&entry.leader_index) } else { point.and_then(|point| Some(&point.indices.get(&entry.leader_uuid)?.name)) };
     let has_switched = index.is_staged() && name_then.is_some_and(|name| !is_staged(name));

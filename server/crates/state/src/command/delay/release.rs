@@ -8,6 +8,7 @@ use crate::groups::ConsistentPoint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
 
 /// Brings the members of a group to the state that their leaders had at a consistent point.
@@ -40,7 +41,7 @@ impl ReleasePoint {
             None => !group.is_delayed(),
         };
         if group.epoch != self.epoch || !is_allowed {
-            return Err(Error::IllegalState { reason: format!("replication group [{}] was changed meanwhile", self.group) });
+            return Err(Error::IllegalState { reason: format!("{} was changed meanwhile", named_group(&self.group)) });
         }
         for name in journal::members(state, &self.group) {
             let Some(uuid) = state.indices.get(&name).map(|index| index.uuid.clone()) else { continue };
@@ -77,7 +78,9 @@ fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, point:
     journal.raise(&leader.checkpoints);
     let position = journal.position_at(leader);
     journal.metadata.drain(..position);
-    if let Some(leader) = journal.metadata.first().filter(|_| position > 0).cloned() {
+    if position > 0
+        && let Some(leader) = journal.metadata.first().cloned()
+    {
         metadata::take_settings(state, Some(facts), name, &leader);
         metadata::take_mapping(state, name, &leader);
     }

@@ -4,6 +4,7 @@ use crate::groups::{GROUPS_MAX, Group, Side};
 use crate::{ClusterState, FollowRule};
 use std::sync::Arc;
 use tandem_common::feature_level::REVOKED_CLUSTERS;
+use tandem_common::wording::{named_group, named_group_as};
 use tandem_common::{Error, Result, pattern};
 
 /// The maximum length of a pattern, the same as for an index name. Comparing two patterns costs the product of their lengths.
@@ -25,22 +26,14 @@ impl ClusterState {
             return Err(Error::illegal_argument(format!("the pattern of a group must not be longer than {PATTERN_BYTES_MAX} bytes")));
         }
         if let Some(other) = others().find(|other| other.options.standby && group.options.standby) {
-            return Err(Error::illegal_argument(format!(
-                "replication group [{}] of cluster [{}] has the option [standby] already; a cluster has only one such group",
-                other.name, self.cluster_name
-            )));
+            return Err(Error::illegal_argument(format!("{} of cluster [{}] has the option [standby] already; a cluster has only one such group", named_group(&other.name), self.cluster_name)));
         }
         let overlaps = |other: &&Arc<Group>| {
             pattern::overlap(&group.local_pattern(), &other.local_pattern()) && !group.excludes(other) && !other.excludes(group)
         };
         match others().find(overlaps) {
             None => Ok(()),
-            Some(other) => Err(Error::illegal_argument(format!(
-                "the pattern [{}] overlaps the pattern [{}] of replication group [{}]; an index is in one group only",
-                group.local_pattern(),
-                other.local_pattern(),
-                other.name
-            ))),
+            Some(other) => Err(Error::illegal_argument(format!("the pattern [{}] overlaps the pattern [{}] of {}; an index is in one group only", group.local_pattern(), other.local_pattern(), named_group(&other.name)))),
         }
     }
 
@@ -51,9 +44,7 @@ impl ClusterState {
     pub fn check_group_deletable(&self, group: &Group) -> Result<()> {
         if group.may_hold_back() {
             let name = &group.name;
-            return Err(Error::illegal_argument(format!(
-                "replication group [{name}] cannot be deleted while it has a delay. {END_THE_DELAY}"
-            )));
+            return Err(Error::illegal_argument(format!("{} cannot be deleted while it has a delay. {END_THE_DELAY}", named_group(name))));
         }
         self.leads.refuse_while_on(&group.name, "be deleted")
     }
@@ -77,11 +68,8 @@ impl ClusterState {
             let (name, peer) = (&group.name, &before.peer);
             let role = if before.is_followed() { "follows it" } else { "leads it for another follower" };
             let first = if before.is_followed() { "promote the group in the leader cluster, and " } else { "" };
-            return Err(Error::illegal_argument(format!(
-                "the leader cluster has a replication group [{name}], and {role}. If this cluster replaces [{}/{}], {first}send POST \
-                 /_plugins/_replication/_group/{name}/_rejoin with [leader_alias] here",
-                peer.name, peer.uuid
-            )));
+            return Err(Error::illegal_argument(format!("the leader cluster has {}, and {role}. If this cluster replaces [{}/{}], {first}send POST \
+                 /_plugins/_replication/_group/{name}/_rejoin with [leader_alias] here", named_group_as("a replication group", name), peer.name, peer.uuid)));
         }
         group.options.failover.clone_from(&before.options.failover);
         // A group that was promoted here keeps its connection and roles, so that it can follow again.
@@ -126,9 +114,6 @@ impl Group {
         if self.has_members_of(wanted) || !self.may_hold_back() {
             return Ok(());
         }
-        Err(Error::illegal_argument(format!(
-            "the leader and the patterns of replication group [{}] cannot change while it has a delay. {END_THE_DELAY}",
-            self.name
-        )))
+        Err(Error::illegal_argument(format!("the leader and the patterns of {} cannot change while it has a delay. {END_THE_DELAY}", named_group(&self.name))))
     }
 }

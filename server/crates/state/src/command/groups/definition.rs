@@ -2,6 +2,7 @@
 
 use super::super::{Facts, FollowAgain, overrides, synchronous};
 use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
+use crate::pause_cause::PauseCause;
 use crate::command::FenceRelease;
 use crate::groups::{Group, MetadataPart, Side};
 use crate::{ClusterState, FollowRule, IndexOrigin, ReplicationEntry, ReplicationState};
@@ -22,10 +23,10 @@ pub struct PutGroup {
     /// The leader's metadata, if the group gets new members. Its epoch and serial are not used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Box<TakeMetadata>>,
-    /// Whether `cluster.blocks.read_only` is lifted in the same step. It needs feature level 12.
+    /// Whether `cluster.blocks.read_only` is lifted in the same step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lifts_read_only: bool,
-    /// Whether the members move to the connection of this definition, as in [`ClusterState::move_members`]. It needs feature level 13.
+    /// Whether the members move to the connection of this definition, as in [`ClusterState::move_members`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub moves_members: bool,
 }
@@ -91,7 +92,7 @@ impl PutGroup {
             None => follow(state, group)?,
         }
         let members = member_names(state, name)?;
-        let undisturbed = followed.filter(|_| state.feature_level >= feature_level::UNDISTURBED_MEMBERS);
+        let undisturbed = if state.feature_level >= feature_level::UNDISTURBED_MEMBERS { followed } else { None };
         let restarts = |member: &&String| undisturbed.as_ref().is_none_or(|before| self.restarts(before, &state.replications[*member]));
         let restarted: Vec<String> = members.iter().filter(restarts).cloned().collect();
         raise_epochs(state, &restarted);
@@ -131,7 +132,7 @@ impl PutGroup {
     /// Whether the tasks of a member have to start again when this definition replaces `before`. A running delta resync is lost then.
     fn restarts(&self, before: &Group, member: &ReplicationEntry) -> bool {
         let (rule, options) = (&self.group.rule, &self.group.options);
-        let compares_own_settings = member.taken.is_none() || before.may_hold_back();
+        let compares_own_settings = !member.is_in_group() || before.may_hold_back();
         !before.has_members_of(&self.group)
             || before.options.apply_delay != options.apply_delay
             // A task checks for room before it opens its stream, over which it could join without receiving anything.
@@ -176,6 +177,7 @@ fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     group.points = before.map(|before| before.points.clone()).unwrap_or_default();
     group.points.clear();
     group.reason.clear();
+    group.pause_cause = None;
     group.deleted.clear();
     group.promoted.clear();
     group.unfollowed.clear();
@@ -216,13 +218,14 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
 fn release_former_members(state: &mut ClusterState) {
     let groups = &state.groups;
     for (name, entry) in &mut state.replications {
-        if entry.taken.is_some() && !groups.values().any(|group| group.takes_metadata() && group.would_start(name, entry)) {
+        if entry.is_in_group() && !groups.values().any(|group| group.takes_metadata() && group.would_start(name, entry)) {
             let entry = Arc::make_mut(entry);
             (entry.taken, entry.taken_over, entry.epoch) = (None, Default::default(), entry.epoch + 1);
             // A single follower of a closed index is paused, until it is resumed.
             if state.kept_open.remove(&entry.follower_uuid) {
                 entry.state = ReplicationState::Paused;
                 "the leader index was closed when this index left its group".clone_into(&mut entry.reason);
+                entry.pause_cause = PauseCause::Requested.stored_at(state.feature_level);
             }
         }
     }

@@ -30,6 +30,7 @@ use crate::lineage::StatePosition;
 use crate::{ClusterState, IndexState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, Result};
 
 /// Changes replication groups or their consistent points.
@@ -66,7 +67,7 @@ pub enum GroupCommand {
     KeepReplicated(Vec<IndexUuid>),
     /// A step of the removal of a pair.
     RemovePair(RemovePair),
-    /// Stores whether the standby was promoted. Needs feature level 13.
+    /// Stores whether the standby was promoted.
     NoteStandby(NoteStandby),
 }
 
@@ -108,7 +109,7 @@ impl GroupCommand {
 
 /// The error for a command that was planned under an older epoch of its group.
 pub(super) fn stale(group: &str) -> Error {
-    Error::IllegalState { reason: format!("replication group [{group}] was changed meanwhile") }
+    Error::IllegalState { reason: format!("{} was changed meanwhile", named_group(group)) }
 }
 
 /// Returns the names of the members of a followed group.

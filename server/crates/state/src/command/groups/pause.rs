@@ -2,10 +2,12 @@
 
 use super::super::{Facts, ResumeReplication, StartReplication};
 use super::{Removal, member_names, set_positions, stale};
+use crate::pause_cause::PauseCause;
 use crate::groups::Group;
 use crate::{ClusterState, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result};
 
 /// Pauses a group. Members that are paused already keep their reason.
@@ -15,6 +17,9 @@ pub struct PauseGroup {
     pub group: String,
     /// The human-readable reason.
     pub reason: String,
+    /// The cause. A command of release 0.13 has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<PauseCause>,
 }
 
 /// Resumes a group, or the members of a running group that have paused themselves.
@@ -36,25 +41,30 @@ pub struct ResumeGroup {
 impl PauseGroup {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
         if state.followed_group(&self.group)?.is_paused() {
-            return Err(Error::AlreadyExists { reason: format!("replication group [{}] is already paused", self.group) });
+            return Err(Error::AlreadyExists { reason: format!("{} is already paused", named_group(&self.group)) });
         }
         for name in member_names(state, &self.group)? {
-            pause_entry(state, facts, &name, &self.reason);
+            pause_entry(state, facts, &name, self.cause, &self.reason);
         }
+
+        let cause = self.cause.and_then(|cause| cause.stored_at(state.feature_level));
         let group = state.group_mut(&self.group)?;
         Arc::make_mut(&mut group.rule).paused = true;
         group.reason.clone_from(&self.reason);
+        group.pause_cause = cause;
         group.epoch += 1;
         Ok(())
     }
 }
 
 /// Pauses a follower index if it is running.
-pub(super) fn pause_entry(state: &mut ClusterState, facts: &Facts, name: &str, reason: &str) {
+pub(super) fn pause_entry(state: &mut ClusterState, facts: &Facts, name: &str, cause: Option<PauseCause>, reason: &str) {
+    let cause = cause.and_then(|cause| cause.stored_at(state.feature_level));
     if let Some(entry) = state.replications.get_mut(name).filter(|entry| entry.state == ReplicationState::Running) {
         let entry = Arc::make_mut(entry);
         entry.state = ReplicationState::Paused;
         entry.reason = reason.to_owned();
+        entry.pause_cause = cause;
         entry.still_since_millis = Some(facts.at_millis);
         entry.epoch += 1;
     }
@@ -68,6 +78,7 @@ impl ResumeGroup {
         let group = state.group_mut(&self.group)?;
         Arc::make_mut(&mut group.rule).paused = false;
         group.reason.clear();
+        group.pause_cause = None;
         group.epoch += 1;
         if let Some(lacking) = &self.rewound {
             lacking.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;

@@ -4,6 +4,7 @@ use super::super::delay::{self, PromotionTarget};
 use super::super::{Facts, StopReplication};
 use super::pause::pause_entry;
 use super::{Removal, member_names, replacements, stale, write_aliases};
+use crate::pause_cause::PauseCause;
 use crate::allocation::{Scope, allocate};
 use crate::groups::{Group, MetadataPart, Replacements, Side};
 use crate::promotions::PromotionCost;
@@ -59,7 +60,9 @@ impl PromoteGroup {
         let mut unfinished = Replacements::new();
         if self.whole && !group.replacements.is_empty() {
             replacements::lift(state, &group, &[]);
-            unfinished.extend(state.unfinished_replacements(&group).into_iter().filter(|_| self.way_back.is_none()));
+            if self.way_back.is_none() {
+                unfinished.extend(state.unfinished_replacements(&group));
+            }
         }
         let (mut stops, mut leaders) = (Vec::new(), Vec::new());
         for opened in &self.indices {
@@ -77,7 +80,7 @@ impl PromoteGroup {
         let chosen = self.way_back.as_ref().and_then(|way_back| way_back.point);
         let point = chosen.map_or(group.points.newest(), |id| group.points.get(id));
         // The aliases of a group that takes its metadata as a whole have their write flags, and may be newer than any consistent point.
-        let point = point.filter(|_| !group.takes_metadata() || chosen.is_some());
+        let point = if group.takes_metadata() && chosen.is_none() { None } else { point };
         for (stop, leader) in stops.iter().zip(&leaders) {
             stop.fork(state)?;
             start_empty(state, facts, &stop.follower_index);
@@ -86,7 +89,9 @@ impl PromoteGroup {
             }
         }
         // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
-        if let Some((newest, common)) = point.zip(group.points.common()).filter(|_| self.whole && chosen.is_none()) {
+        if self.whole && chosen.is_none()
+            && let Some((newest, common)) = point.zip(group.points.common())
+        {
             let is_written = |alias: &&String| newest.indices.values().any(|position| position.write_aliases.contains(alias));
             for (stop, leader) in stops.iter().zip(&leaders) {
                 let before = common.indices.get(leader).into_iter().flat_map(|position| &position.write_aliases);
@@ -123,16 +128,20 @@ impl PromoteGroup {
     fn leave_behind(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
         for name in member_names(state, &self.group)? {
             if self.way_back.is_some() {
-                pause_entry(state, facts, &name, LEFT_BEHIND);
+                pause_entry(state, facts, &name, Some(PauseCause::Requested), LEFT_BEHIND);
             } else if state.indices.get(&name).is_some_and(|index| state.can_be_promoted(index)) {
                 // It was created, or its bootstrap has finished, since the promotion was planned.
                 return Err(stale(&self.group));
             } else {
                 // An incomplete bootstrap is unusable, so stopping the replication deletes the index.
-                let dropped = state.indices.get(&name).filter(|_| state.feature_level >= feature_level::RETIRED_INDICES).cloned();
+                let dropped = state.indices.get(&name).cloned();
                 let stop = StopReplication { follower_index: name, histories: Vec::new(), highest_op_term: PrimaryTerm(0), term_offset: 0 };
                 stop.give_up(state)?;
-                dropped.inspect(|dropped| write_aliases::roll_back(state, dropped));
+                if state.feature_level >= feature_level::RETIRED_INDICES
+                    && let Some(dropped) = &dropped
+                {
+                    write_aliases::roll_back(state, dropped);
+                }
             }
         }
         Ok(())
@@ -165,6 +174,7 @@ fn lead(state: &mut ClusterState, name: &str, missing: BTreeMap<String, String>)
     group.side = Side::Leader;
     group.promotions += 1;
     group.reason.clear();
+    group.pause_cause = None;
     group.points.clear();
     group.deleted.clear();
     group.promoted.clear();

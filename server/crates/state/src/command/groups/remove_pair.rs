@@ -12,7 +12,7 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
 use tandem_common::{IndexUuid, PrimaryTerm, Result};
 
-/// A step of the removal of a pair. It needs feature level 12.
+/// A step of the removal of a pair.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum RemovePair {
     /// Stores the record of the removal, or drops that of one which is given up.

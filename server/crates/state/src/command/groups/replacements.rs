@@ -95,7 +95,7 @@ pub(super) fn fall_back(state: &mut ClusterState, facts: &mut Facts, replacement
 
 /// The aliases of a delayed member are those of its journal.
 fn undelayed_members(state: &ClusterState, group: &Group) -> Vec<(String, IndexUuid)> {
-    let members = state.replications.iter().filter(|(name, entry)| entry.taken.is_some() && group.would_start(name, entry));
+    let members = state.replications.iter().filter(|(name, entry)| entry.is_in_group() && group.would_start(name, entry));
     let indices = members.filter_map(|(name, entry)| state.indices.get(name).filter(|index| entry.follows(index)));
     indices.filter(|index| !state.holds_back(index)).map(|index| (index.name.clone(), index.uuid.clone())).collect()
 }

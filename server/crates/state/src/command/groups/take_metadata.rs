@@ -4,6 +4,7 @@ use super::super::retired::{delete_with_leader, retire};
 use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, alter, delay, leader_metadata, standby};
 use super::pause::pause_entry;
 use super::{replacements, stale};
+use crate::pause_cause::PauseCause;
 use crate::definitions::Change;
 use crate::groups::{Group, Replacements, TakenMetadata};
 use crate::lineage::{Contact, StatePosition};
@@ -32,7 +33,7 @@ pub struct TakeMetadata {
     pub taken: Vec<TakenIndex>,
     /// The members that stay although their leader index is gone: delayed ones, and sources.
     pub deleted: Vec<IndexUuid>,
-    /// The members that pause, each with the reason.
+    /// The members that pause because this cluster lacks what they need, each with the reason.
     pub paused: Vec<(IndexUuid, String)>,
     /// As [`Group::unfollowed`]. The indices that cannot be created are added.
     pub unfollowed: BTreeMap<String, String>,
@@ -45,7 +46,7 @@ pub struct TakeMetadata {
     /// The state of the leader that all this is from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub position: Option<StatePosition>,
-    /// As [`Group::leaders_partner`]. It needs feature level 13.
+    /// As [`Group::leaders_partner`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leaders_partner: Option<String>,
 }
@@ -174,7 +175,7 @@ impl TakeMetadata {
         }
         for (uuid, reason) in &self.paused {
             let name = name_of_follower(state, uuid).ok_or_else(|| stale(&self.group))?;
-            pause_entry(state, facts, &name, reason);
+            pause_entry(state, facts, &name, Some(PauseCause::Lacking), reason);
         }
         standby::take(state, facts, &self.group, &self.definitions, is_first)?;
         let group = state.group_mut(&self.group)?;
@@ -240,6 +241,7 @@ impl TakenIndex {
         } else if entry.state == ReplicationState::Paused {
             (entry.state, entry.still_since_millis, entry.epoch) = (ReplicationState::Running, None, entry.epoch + 1);
             "User initiated".clone_into(&mut entry.reason);
+            entry.pause_cause = None;
         }
         let (uuid, has_other_settings) = (entry.follower_uuid.clone(), entry.taken_over.settings != leader.settings_version);
         if self.is_held_back(state, name) {
@@ -277,7 +279,9 @@ impl TakenIndex {
 /// Records that a leader index has a member again. Returns whether its earlier follower was promoted alone.
 fn forget_promotion(state: &mut ClusterState, member: &str, leader: &IndexUuid) -> bool {
     let group = state.group_of_follower(member).filter(|group| group.promoted.contains(leader)).map(|group| group.name.clone());
-    let group = group.filter(|_| state.feature_level >= feature_level::REPLACEMENTS);
+    if state.feature_level < feature_level::REPLACEMENTS {
+        return false;
+    }
     group.is_some_and(|group| state.group_mut(&group).is_ok_and(|group| group.promoted.remove(leader)))
 }
 

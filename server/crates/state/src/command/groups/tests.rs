@@ -1,8 +1,10 @@
 //! Tests that apply the commands of groups and check the resulting state.
 
 use super::super::tests::{cluster_with, create, facts, following, joined_as, start_all};
-use super::super::{Command, ResumeReplication, WantedDeltas};
+use super::super::{Command, PauseReplication, ResumeReplication, WantedDeltas};
 use super::*;
+use crate::encoding::Encoded as _;
+use crate::pause_cause::PauseCause;
 use crate::groups::{Group, IndexPosition, Peer, Side};
 use crate::{AliasMetadata, FollowRule, ReplicationState};
 use std::time::Duration;
@@ -108,11 +110,62 @@ fn a_member_takes_its_leaders_node_filters_only_as_older_nodes_do() {
 }
 
 #[test]
+fn the_cause_of_a_pause_is_stored_from_its_level_on_and_parsed_below_it() {
+    // The text and the value disagree, which shows which of them is read.
+    let reason = PauseCause::LeaderMissing.reason("gone");
+    let cause = Some(PauseCause::LeaseExpired);
+    let level = tandem_common::feature_level::PAUSE_CAUSES;
+
+    for (feature_level, sent, expected) in
+        [(level, cause, PauseCause::LeaseExpired), (level, None, PauseCause::LeaderMissing), (level - 1, cause, PauseCause::LeaderMissing)]
+    {
+        let mut state = ClusterState { feature_level, ..shop() };
+        let pause_group = PauseGroup { group: "shop".into(), reason: reason.clone(), cause: sent };
+        apply(&mut state, GroupCommand::Pause(pause_group)).unwrap();
+        let pause_index = PauseReplication {
+            follower_index: "other".into(),
+            state: ReplicationState::Paused,
+            reason: reason.clone(),
+            cause: sent,
+            epoch: None,
+        };
+        Command::PauseReplication(pause_index).apply(&mut state, &mut facts()).unwrap();
+
+        let json = state.encode().unwrap();
+        let is_stored = String::from_utf8_lossy(&json).contains("pause_cause");
+        assert_eq!(is_stored, expected == PauseCause::LeaseExpired, "{feature_level} {sent:?}");
+
+        let state = ClusterState::decode(&json).unwrap();
+        assert_eq!(state.groups["shop"].pause_cause(), Some(expected));
+        for name in ["shop-a", "other"] {
+            assert_eq!(state.replications[name].pause_cause(), Some(expected));
+            assert_eq!(state.replications[name].reason, reason);
+        }
+    }
+}
+
+#[test]
+fn a_resume_forgets_the_cause_of_the_pause() {
+    let mut state = shop();
+    let pause = PauseGroup { group: "shop".into(), reason: "r".into(), cause: Some(PauseCause::Requested) };
+    apply(&mut state, GroupCommand::Pause(pause)).unwrap();
+
+    let member = ResumeReplication { follower_index: "shop-a".into(), deltas: WantedDeltas::default(), restored_leader: None };
+    let epoch = state.groups["shop"].epoch;
+    let resume = ResumeGroup { group: "shop".into(), epoch, resumed: vec![member], replaced: Vec::new(), rewound: None };
+    apply(&mut state, GroupCommand::Resume(resume)).unwrap();
+
+    assert_eq!(state.groups["shop"].pause_cause, None);
+    assert_eq!(state.replications["shop-a"].pause_cause, None);
+    assert_eq!(state.replications["shop-b"].pause_cause, Some(PauseCause::Requested));
+}
+
+#[test]
 fn a_group_is_paused_and_resumed_whole() {
     let mut state = shop();
     let states =
         |state: &ClusterState| ["shop-a", "shop-b", "other"].map(|name| state.replications[name].state == ReplicationState::Paused);
-    apply(&mut state, GroupCommand::Pause(PauseGroup { group: "shop".into(), reason: "r".into() })).unwrap();
+    apply(&mut state, GroupCommand::Pause(PauseGroup { group: "shop".into(), reason: "r".into(), cause: None })).unwrap();
     assert_eq!(states(&state), [true, true, false]);
     assert!(start("shop-c").apply(&mut state, &mut facts()).is_err());
     let resume = |state: &ClusterState, names: &[&str]| {

@@ -6,6 +6,7 @@ use crate::lead::{Assurance, Change, Mode, Record};
 use crate::{ClusterState, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result, feature_level};
 
 /// Changes the lead of a group, or the vote of this cluster.
@@ -115,7 +116,7 @@ fn check_group(state: &ClusterState, record: &Record) -> Result<()> {
     if group.peer.uuid == record.other(&state.cluster_uuid).uuid && record.is_contender(&state.cluster_uuid) {
         return Ok(());
     }
-    Err(Error::illegal_argument(format!("replication group [{}] is shared with another cluster", record.group)))
+    Err(Error::illegal_argument(format!("{} is shared with another cluster", named_group(&record.group))))
 }
 
 /// Only a follower that has every acknowledged write may become an heir. It may have fallen behind since the holder checked.
@@ -124,7 +125,7 @@ fn check_in_sync(state: &ClusterState, record: &Record) -> Result<()> {
     let is_added =
         record.in_sync.contains(other) && state.leads.record(&record.group).is_some_and(|before| !before.in_sync.contains(other));
     if is_added && !state.is_group_complete(&record.group, other) {
-        return Err(Error::IllegalState { reason: format!("the follower of replication group [{}] is no longer complete", record.group) });
+        return Err(Error::IllegalState { reason: format!("the follower of {} is no longer complete", named_group(&record.group)) });
     }
     Ok(())
 }
@@ -134,7 +135,7 @@ fn check_in_sync(state: &ClusterState, record: &Record) -> Result<()> {
 pub(super) fn pause_after_data_loss(state: &mut ClusterState, index: &str, facts: &Facts) {
     if state.group_of_follower(index).is_some_and(|group| state.leads.get(&group.name).is_some()) {
         let reason = "A primary was allocated with data loss".to_owned();
-        let pause = PauseReplication { follower_index: index.to_owned(), state: ReplicationState::Paused, reason, epoch: None };
+        let pause = PauseReplication { follower_index: index.to_owned(), state: ReplicationState::Paused, reason, cause: None, epoch: None };
         // This fails only if the replication is not running anyway.
         let _ = pause.apply(state, facts);
     }

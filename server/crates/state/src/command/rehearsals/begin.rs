@@ -5,6 +5,7 @@ use crate::command::Facts;
 use crate::rehearsals::{Ending, Rehearsal, Schedule, Terms};
 use crate::{ClusterState, index_names};
 use std::sync::Arc;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, Result};
 
 /// The longest prefix. The names of a branch have to fit into those of indices.
@@ -15,7 +16,7 @@ pub(super) fn begin(state: &mut ClusterState, facts: &Facts, id: &str, group: &s
         return Ok(());
     }
     if let Some(other) = state.rehearsals.running().find(|other| other.group == group) {
-        let reason = format!("replication group [{group}] has an open drill under the prefix [{}]; end that first", other.terms.prefix);
+        let reason = format!("{} has an open drill under the prefix [{}]; end that first", named_group(group), other.terms.prefix);
         return Err(Error::named("resource_already_exists_exception", 400, reason));
     }
     check(state, group, terms)?;
@@ -66,7 +67,7 @@ fn add(state: &mut ClusterState, facts: &Facts, id: &str, group: &str, terms: &T
 
 fn check(state: &ClusterState, group: &str, terms: &Terms) -> Result<()> {
     if state.followed_group(group)?.local_pattern() != terms.pattern {
-        return Err(Error::illegal_argument(format!("the pattern of replication group [{group}] has changed since this was requested")));
+        return Err(Error::illegal_argument(format!("the pattern of {} has changed since this was requested", named_group(group))));
     }
     let prefix = terms.prefix.as_str();
     if index_names::validate(prefix).is_err() || prefix.starts_with('.') || prefix.len() > PREFIX_BYTES_MAX {
@@ -78,7 +79,7 @@ fn check(state: &ClusterState, group: &str, terms: &Terms) -> Result<()> {
     let mut others = running.chain(state.rehearsals.schedules.iter().map(|(group, schedule)| (group, &schedule.terms.prefix)));
     let overlapping = others.find(|(of, other)| *of != group && (other.starts_with(prefix) || prefix.starts_with(other.as_str())));
     let obstacle = match (overlapping, state.real_name_under(prefix), pattern_under(state, prefix)) {
-        (Some((of, other)), ..) => format!("the prefix [{other}] of the drills of replication group [{of}]"),
+        (Some((of, other)), ..) => format!("the prefix [{other}] of the drills of {}", named_group(of)),
         (_, Some(_), _) => "the name of an index, an alias or a data stream".to_owned(),
         (_, _, Some(pattern)) => format!("the pattern [{pattern}] of a template, a group or a rule"),
         (None, None, None) => return Ok(()),

@@ -29,8 +29,11 @@ impl Branch {
         state.check_shards_limit(state.branch_copies() + self.contents.shards)?;
         for index in &self.indices {
             let IndexOrigin::Branch { uuid, shards, .. } = &index.origin else { return Err(Error::internal("a branch without a source")) };
-            let source = state.live_index(uuid).filter(|_| shards.iter().all(|(node, _)| state.nodes.contains_key(node)));
+            let source = state.live_index(uuid);
             let gone = || Error::IllegalState { reason: format!("the source of [{}] or one of its nodes is gone", index.name) };
+            if !shards.iter().all(|(node, _)| state.nodes.contains_key(node)) {
+                return Err(gone());
+            }
             let mapping = Arc::clone(&source.ok_or_else(gone)?.mapping);
             index.apply(state, facts)?;
             if let Some(created) = state.indices.get_mut(&index.name).map(Arc::make_mut) {

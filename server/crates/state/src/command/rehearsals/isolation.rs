@@ -82,7 +82,10 @@ fn check_new_index(state: &ClusterState, index: &CreateIndex) -> Result<()> {
 /// An alias and its index are in the same branch, or both are real.
 fn check_alias(state: &ClusterState, index: &str, alias: &str) -> Result<()> {
     let prefix_of = |name: &str| state.rehearsal_over(name).map(|rehearsal| &rehearsal.terms.prefix);
-    match prefix_of(index).or_else(|| prefix_of(alias)).filter(|_| prefix_of(index) != prefix_of(alias)) {
+    if prefix_of(index) == prefix_of(alias) {
+        return Ok(());
+    }
+    match prefix_of(index).or_else(|| prefix_of(alias)) {
         Some(prefix) => Err(Error::illegal_argument(format!(
             "[{index}] cannot have the alias [{alias}]: only one of them has the prefix [{prefix}] of a drill"
         ))),

@@ -14,6 +14,7 @@ use crate::streams::split_backing_name;
 use crate::{ClusterState, IndexMetadata};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::INDEX_HIDDEN;
+use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, Result, feature_level};
 
 impl Command {
@@ -62,9 +63,7 @@ impl Command {
             && let Some((kind, name)) = changes.iter().find(is_needed).map(Change::target)
         {
             let group = &group.name;
-            return Err(Error::illegal_argument(format!(
-                "{kind} [{name}] cannot be deleted while replication group [{group}] has the option [standby]"
-            )));
+            return Err(Error::illegal_argument(format!("{kind} [{name}] cannot be deleted while {} has the option [standby]", named_group(group))));
         }
         if !group.is_followed() {
             return Ok(());

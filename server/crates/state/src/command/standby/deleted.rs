@@ -153,7 +153,11 @@ pub(in crate::command) fn alias_removals(state: &ClusterState, command: &Command
             continue;
         }
         match change {
-            AliasChange::Add { alias, .. } => added.extend((!index.aliases.contains_key(alias)).then_some(alias)),
+            AliasChange::Add { alias, .. } => {
+                if !index.aliases.contains_key(alias) {
+                    added.insert(alias);
+                }
+            }
             AliasChange::Remove { alias, .. } => removed.push((index.name.clone(), alias.clone())),
             AliasChange::RemoveIndex { .. } => removed.extend(index.aliases.keys().map(|alias| (index.name.clone(), alias.clone()))),
         }
@@ -168,7 +172,9 @@ pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: 
     for AliasRemoval { index, alias, is_move } in removals {
         if !state.indices.get(&index).is_some_and(|index| index.aliases.contains_key(&alias)) {
             definitions.push(lost_parts::note(&index, &alias, is_move));
-            gone.extend((!is_move).then_some(alias));
+            if !is_move {
+                gone.insert(alias);
+            }
         }
     }
     // Once an alias is removed, its earlier moves count as removals too.
@@ -185,7 +191,10 @@ pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: 
         notes.push(DeletedDefinition { id, definition, is_replaced: false, is_lost: false, at_millis: facts.at_millis });
     }
     let is_back = |one: &DeletedDefinition| {
-        let index = state.indices.get(&one.definition.name).filter(|_| one.is_note());
+        if !one.is_note() {
+            return false;
+        }
+        let index = state.indices.get(&one.definition.name);
         index.is_some_and(|index| lost_parts::removed(Part::Aliases, &one.definition).iter().any(|alias| index.aliases.contains_key(alias)))
     };
     let mut kept = DeletedDefinitions(state.deleted_definitions.0.iter().filter(|one| !is_back(one)).cloned().collect());
@@ -205,7 +214,10 @@ pub(in crate::command) fn keep_given_up(
     leader_aliases: &BTreeMap<String, AliasMetadata>,
 ) {
     let now = state.indices.get(&before.name).zip(state.replications.get(&before.name));
-    let Some((after, entry)) = now.filter(|_| state.feature_level >= feature_level::LOST_WRITES) else { return };
+    if state.feature_level < feature_level::LOST_WRITES {
+        return;
+    }
+    let Some((after, entry)) = now else { return };
     let mut removed = BTreeSet::<(String, String)>::new();
     for note in state.deleted_definitions.0.iter().filter(|one| one.is_note()).map(|one| &one.definition) {
         // A move is listed with the index that it went to. Its first half alone would leave the alias nowhere.

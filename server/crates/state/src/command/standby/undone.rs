@@ -60,7 +60,10 @@ pub(in crate::command) fn keep_lost_deletion(state: &mut ClusterState, facts: &m
         let is_deletion = one.is_note() && Part::of(&one.definition) == Some(Part::Index);
         is_deletion && one.definition.name == name && leader.creation_date <= one.at_millis
     };
-    let Some(follower) = state.indices.get(name).filter(|_| state.deleted_definitions.0.iter().any(is_noted)) else { return };
+    if !state.deleted_definitions.0.iter().any(is_noted) {
+        return;
+    }
+    let Some(follower) = state.indices.get(name) else { return };
     let definition = lost_parts::deletion(name, &[leader.uuid.as_str(), follower.uuid.as_str()]);
     let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));
     kept.0.retain(|one| !is_noted(one));

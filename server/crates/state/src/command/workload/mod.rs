@@ -67,7 +67,10 @@ impl WorkloadCommand {
                 group.updated_at = facts.at_millis;
                 put(state, name, group)
             }
-            WorkloadCommand::Delete { name } => state.workload_groups.remove(name).map(drop).ok_or_else(|| missing(name)),
+            WorkloadCommand::Delete { name } => {
+                state.workload_groups.remove(name).ok_or_else(|| missing(name))?;
+                Ok(())
+            }
         }
     }
 }
