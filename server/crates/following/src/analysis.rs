@@ -46,7 +46,8 @@ async fn check_here(settings: Settings) -> Result<()> {
     // After a hang, looking at each further file could take so long that the caller gives up and passes over this node.
     blocking::run(move || match AnalyzerRegistry::new(&settings) {
         Err(error) if !error.is_retryable() => Err(missing_file(&settings).unwrap_or(error)),
-        built => built.map(drop),
+        Err(error) => Err(error),
+        Ok(_) => Ok(()),
     })
     .await
 }

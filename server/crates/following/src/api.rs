@@ -8,14 +8,16 @@ use super::{CcrServices, inquiry, lineage, names, overrides, retired, roles, rul
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
-use tandem_action::requests::AwaitActive;
+use tandem_action::copies::AwaitActive;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_api::retired::RestoreRetiredRequest;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{LEADER_INDEX, warnings};
+use tandem_common::wording::named_group;
 use tandem_common::{Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, Subject, log, planted, retry};
 use tandem_proto::history as wire;
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::command::promotions::PromotionCommand;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, Facts, PauseReplication, ResumeReplication, StartReplication, StopReplication,
@@ -146,7 +148,7 @@ pub(crate) fn member_refusal(index: &str, group: &Group, verb: &str) -> Error {
     let group = &group.name;
     let path = format!("/_plugins/_replication/_group/{group}/{verb}");
     let path = path.trim_end_matches('/');
-    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]{for_pair}"))
+    Error::illegal_argument(format!("index [{index}] is in {}, whose indices act as one; use [{path}]{for_pair}", named_group(group)))
 }
 
 /// Stops replication. The follower keeps its data and becomes a regular index with its own history, also if it was retired. Works without
@@ -158,15 +160,18 @@ pub(crate) fn member_refusal(index: &str, group: &Group, verb: &str) -> Error {
 pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    if let Some((id, _)) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index)) {
+    if !state.indices.contains_key(index)
+        && let Some((id, _)) = state.retired_follower(index)
+    {
         let request = RestoreRetiredRequest { index: None, include_aliases: Some(false) };
-        return retired::restore(services, context, id, request).await.map(drop);
+        retired::restore(services, context, id, request).await?;
+        return Ok(());
     }
     // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
-    if !entry_of(&state, index)?.has_failed() && services.failover.check_promote(&state, index).is_ok() {
+    if !entry_of(&state, index)?.has_failed() && services.failover.promotion.check(&state, index).is_ok() {
         refuse_member(&state, context, index, "_promote")?;
     }
-    services.failover.check_stop(services, context, index).await?;
+    services.failover.in_sync_set.check_stop(services, context, index).await?;
     // With a leader that answers, a stop is meant to leave two indices. Without one, it is a failover.
     let entry = entry_of(&state, index)?;
     let is_failover = services.source_of(entry).shares_history() && !inquiry::does_leader_answer(services, &state, entry).await;
@@ -238,7 +243,7 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
         if services.cluster.while_holds(asked, |now| primary(now).as_ref() == Some(&node), moved).await.is_ok() {
             return true;
         }
-        let newer = services.cluster.wait_for(context, |now| (now.version > state.version).then_some(()));
+        let newer = services.cluster.wait_until(context, |now| now.version > state.version);
         clock::timeout(MOVED_WAIT, newer).await;
     }
     false
@@ -283,8 +288,8 @@ pub async fn pause(cluster: &ClusterService, context: &Context, index: &str, rea
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
     refuse_member(&state, context, index, "_pause")?;
-    let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.all_shards_have_started()).then_some(());
-    if cluster.wait_for(&context.within(BOOTSTRAP_WAIT), bootstrapped).await.is_none() {
+    let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.all_shards_have_started());
+    if !cluster.wait_until(&context.within(BOOTSTRAP_WAIT), bootstrapped).await {
         return Err(Error::illegal_argument(format!(
             "Index is in restore phase currently for index: {index}. You can pause after restore completes."
         )));
@@ -293,6 +298,7 @@ pub async fn pause(cluster: &ClusterService, context: &Context, index: &str, rea
         follower_index: index.to_owned(),
         state: ReplicationState::Paused,
         reason: reason.unwrap_or_else(|| "User initiated".into()),
+        cause: Some(PauseCause::Requested),
         epoch: None,
     };
     cluster.submit(context, Command::PauseReplication(command)).await.map(|_| ())
@@ -310,11 +316,13 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
     if let Some((_, retired)) = state.retired_follower(index) {
         // The group follows a new leader index of that name by itself.
         match (state.replications.get(index), &retired.leader) {
-            (Some(entry), _) if entry.is_running() && entry.taken.is_some() => return Ok(()),
+            (Some(entry), _) if entry.is_running() && entry.is_in_group() => return Ok(()),
             (None, Some((_, leader))) if !state.indices.contains_key(index) => {
                 let waiting = Context::with_timeout(Subject::Node, context.action, if force { FOLLOW_WAIT } else { Duration::ZERO });
-                let followed = services.cluster.wait_for(&waiting, |now| now.replications.contains_key(index).then_some(())).await;
-                return followed.ok_or_else(|| Error::IndexNotFound { index: leader.clone() });
+                if services.cluster.wait_until(&waiting, |now| now.replications.contains_key(index)).await {
+                    return Ok(());
+                }
+                return Err(Error::IndexNotFound { index: leader.clone() });
             }
             _ => {}
         }
@@ -324,7 +332,7 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
         Some(command) => Command::ResumeReplication(command),
         None => {
             let command = rebootstrap_command(services, context, entry_of(&state, index)?, index).await?;
-            services.failover.give_up_copy(services, context, index).await?;
+            services.failover.in_sync_set.leave(services, context, index).await?;
             Command::StartReplication(Box::new(command))
         }
     };
@@ -338,7 +346,9 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
 pub async fn release_replaced(services: &CcrServices, (before, after): (&ClusterState, &ClusterState), index: &str) {
     let Some((old, new)) = before.replications.get(index).zip(after.replications.get(index)) else { return };
     let is_replaced = old.follower_uuid != new.follower_uuid && old.leader_uuid == new.leader_uuid && !old.has_own_history();
-    if let Some(follower) = before.index_by_uuid(&old.follower_uuid).filter(|_| is_replaced) {
+    if is_replaced
+        && let Some(follower) = before.index_by_uuid(&old.follower_uuid)
+    {
         release_leases(services, before, old, follower, (0..follower.number_of_shards()).collect()).await;
     }
 }

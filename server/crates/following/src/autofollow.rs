@@ -224,8 +224,8 @@ impl RuleTask {
             let free = limit.saturating_sub(copying.len());
             if free == 0 {
                 let context = Context::with_timeout(Subject::Node, ACTION, SLOT_WAIT);
-                let done = |state: &ClusterState| copying.iter().any(|index| !is_copying(state, index)).then_some(());
-                self.services.cluster.wait_for(&context, done).await;
+                let done = |state: &ClusterState| copying.iter().any(|index| !is_copying(state, index));
+                self.services.cluster.wait_until(&context, done).await;
                 continue;
             }
 
@@ -295,7 +295,9 @@ fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
             forgets_position: false,
         });
     };
-    let pause = PauseGroup { group: group.name.clone(), reason: PauseCause::Other.reason("the task of the group was cancelled by user") };
+    let cause = PauseCause::Other;
+    let reason = cause.reason("the task of the group was cancelled by user");
+    let pause = PauseGroup { group: group.name.clone(), reason, cause: Some(cause) };
     Command::Group(Box::new(GroupCommand::Pause(pause)))
 }
 

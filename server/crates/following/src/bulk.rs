@@ -112,8 +112,11 @@ pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, reques
     let names = match &alias {
         Some(alias) => leader_names(services, context, (alias, roles.as_ref()), &asked).await?,
         None => {
-            let excluded = request.excludes.iter().filter(|_| asked.contains('*')).map(|one| format!("-{one}"));
-            let written = IndexNames { names: [asked.clone()].into_iter().chain(excluded).collect(), ..IndexNames::default() };
+            let mut names = vec![asked.clone()];
+            if asked.contains('*') {
+                names.extend(request.excludes.iter().map(|excluded| format!("-{excluded}")));
+            }
+            let written = IndexNames { names, ..IndexNames::default() };
             access::require_all(&services.access, context, &[verb.index_action()], &written)?;
             local_names(&state, &asked)
         }
@@ -253,7 +256,9 @@ fn name_taken(index: &str) -> String {
 /// Returns why the cluster state rules out the operation for an index. Pure.
 fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     let entry = state.replications.get(index);
-    if let Some(group) = state.group_of_follower(index).filter(|_| entry.is_some_and(|entry| !entry.has_failed())) {
+    if entry.is_some_and(|entry| !entry.has_failed())
+        && let Some(group) = state.group_of_follower(index)
+    {
         let instead = match verb {
             Verb::Start => "_status",
             Verb::Stop => "_promote",

@@ -44,7 +44,8 @@ pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, the
         let stored = match change.template() {
             Some(template) => {
                 let command = PutTemplate { name: id.clone(), create: false, template };
-                services.cluster.submit(&context, Command::PutTemplate(command)).await.map(drop)
+                let submitted = services.cluster.submit(&context, Command::PutTemplate(command)).await;
+                submitted.map(|_state| ())
             }
             None => put(services, &context, (kind, id.clone()), change.read()?.unwrap_or_default(), rule.user.clone())
                 .await
@@ -63,12 +64,22 @@ pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, the
 pub async fn put(services: &Services, context: &Context, name: (Kind, String), body: Value, user: Option<User>) -> Result<()> {
     let (kind, id) = name;
     match kind {
-        Kind::Script => scripts::put(services, context, PutScriptRequest { id, script: script_of(&body)?, context: None }).await.map(drop),
-        Kind::IngestPipeline => ingest::put(services, context, id, body).await.map(drop),
-        Kind::SearchPipeline => search_pipelines::put(services, context, id, body).await.map(drop),
+        Kind::Script => {
+            scripts::put(services, context, PutScriptRequest { id, script: script_of(&body)?, context: None }).await?;
+            Ok(())
+        }
+        Kind::IngestPipeline => {
+            ingest::put(services, context, id, body).await?;
+            Ok(())
+        }
+        Kind::SearchPipeline => {
+            search_pipelines::put(services, context, id, body).await?;
+            Ok(())
+        }
         Kind::Policy => {
             let put = LifecycleCommand::PutPolicy { id, definition: body, user, expected: Expected::Anything };
-            services.cluster.submit(context, Command::Lifecycle(Box::new(put))).await.map(drop)
+            services.cluster.submit(context, Command::Lifecycle(Box::new(put))).await?;
+            Ok(())
         }
         _ => Ok(()),
     }

@@ -137,7 +137,7 @@ impl FollowProgress {
         let mut inner = self.inner.lock();
         let now = clock::now();
         // Time spent in a long poll on a live connection is not lag: the leader would have responded to any write.
-        let stood = now.checked_sub(REMOTE_SILENCE_MAX).filter(|_| !matches!(error, Error::Timeout { .. }));
+        let stood = if matches!(error, Error::Timeout { .. }) { None } else { now.checked_sub(REMOTE_SILENCE_MAX) };
         let heard = inner.answered.map_or(now, |answered| stood.map_or(answered, |stood| stood.max(answered)));
         inner.silent_since.get_or_insert(heard);
         drop(inner);

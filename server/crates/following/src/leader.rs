@@ -72,9 +72,9 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
     let roles = services.cluster.state().security.clone();
     let news = |state: &ClusterState| {
         let roles_changed = state.security.as_ref().map(Arc::as_ptr) != roles.as_ref().map(Arc::as_ptr);
-        (roles_changed || watched(state, &follower, &request).0 != request.known).then_some(())
+        roles_changed || watched(state, &follower, &request).0 != request.known
     };
-    services.cluster.wait_for(&context.within(wait), news).await;
+    services.cluster.wait_until(&context.within(wait), news).await;
     let state = services.cluster.state();
     let (known, indices) = watched(&state, &watcher(services, context, &request)?, &request);
     Ok(wire::WatchIndicesResponse {
@@ -83,9 +83,9 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         cluster_name: state.cluster_name.clone(),
         position: lineage::write(state.position().as_ref()),
         indices,
-        templates: if request.with_templates { to_bytes(&state.templates.for_rule_at(request.feature_level))? } else { Bytes::new() },
+        templates: if request.with_templates { to_bytes(&*state.templates)? } else { Bytes::new() },
         definitions: if request.with_definitions {
-            to_bytes(&KeptDefinitions::for_rule_at(&state, request.feature_level))?
+            to_bytes(&KeptDefinitions::of(&state))?
         } else {
             Bytes::new()
         },
@@ -106,11 +106,11 @@ fn watcher<'a>(services: &Services, context: &'a Context, request: &wire::WatchI
 fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchIndicesRequest) -> (String, Vec<wire::WatchedIndex>) {
     let mut hasher = std::hash::DefaultHasher::new();
     if request.with_definitions {
-        to_bytes(&KeptDefinitions::for_rule_at(state, request.feature_level)).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&KeptDefinitions::of(state)).unwrap_or_default().hash(&mut hasher);
     }
     if request.with_templates {
         // Ignore serialization errors here: such templates could not be sent either.
-        to_bytes(&state.templates.for_rule_at(request.feature_level)).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&*state.templates).unwrap_or_default().hash(&mut hasher);
     }
     let indices: Vec<wire::WatchedIndex> = state
         .indices

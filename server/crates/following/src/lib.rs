@@ -46,7 +46,9 @@ pub mod withheld;
 pub mod write_aliases;
 
 pub use native::Native;
-pub use services::{CcrServices, Failover, Sink, Source};
+pub use services::{
+    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, Sink, Source, StatusSections, SyncStateCache, SyncStateReports, SynchronousRules,
+};
 
 /// Starts the tasks that follow indices and carry out auto-follow rules.
 pub fn start(services: &CcrServices) {

@@ -23,7 +23,10 @@ pub fn read(sent: &[u8]) -> Option<StatePosition> {
 
 /// Returns the position that the follower `index` asks with. A member of a group has none: the group compares for it.
 pub(crate) fn of_single<'a>(state: &ClusterState, index: &str, entry: &'a ReplicationEntry) -> Option<&'a StatePosition> {
-    entry.leader_position.as_ref().filter(|_| state.group_of_follower(index).is_none())
+    if state.group_of_follower(index).is_some() {
+        return None;
+    }
+    entry.leader_position.as_ref()
 }
 
 /// Whether a leader has sent its position, as every Tandem cluster does and no REST leader.

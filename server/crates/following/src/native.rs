@@ -11,7 +11,7 @@ use crate::{CcrServices, Source, analysis, api, definitions, leader, lineage, ma
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
-use tandem_action::requests::{ForkStats, primary_stats};
+use tandem_action::monitor::copy_stats::{ForkStats, primary_stats};
 use tandem_common::env::clock::Instant;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
 use tandem_common::{Context, Error, NodeId, Result, SeqNo, Settings, poll_until};
@@ -96,8 +96,8 @@ impl Source for Native {
         if state.has_real_index(name) {
             let leader = resync::Leader { alias, answer: &response, index: &described, roles: request.roles.as_ref() };
             resync::start(services, context, request, &leader).await?;
-            let is_resynced = |state: &ClusterState| state.replications.get(name).is_none_or(|entry| !entry.is_resyncing()).then_some(());
-            return Ok(!request.wait_for_restore || services.cluster.wait_for(&starting, is_resynced).await.is_some());
+            let is_resynced = |state: &ClusterState| state.replications.get(name).is_none_or(|entry| !entry.is_resyncing());
+            return Ok(!request.wait_for_restore || services.cluster.wait_until(&starting, is_resynced).await);
         }
         overrides::check(&request.settings)?;
         let command = api::new_follower(&state, request, alias.to_owned(), leader.to_owned(), response, &described);
@@ -130,7 +130,7 @@ impl Source for Native {
             response => (response?, false),
         };
         let described = leader::metadata_of(&response)?;
-        if described.state == IndexState::Close && entry.taken.is_none() {
+        if described.state == IndexState::Close && !entry.is_in_group() {
             return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
         }
         analysis::check_follower(services, context, &described, &entry.overrides).await?;
@@ -151,8 +151,9 @@ impl Source for Native {
         let gone = take_leases(services, context, state, index).await?;
         let Some(deltas) = resync::plan(services, context, (state, entry, &described), &gone, force).await? else {
             // Its group copies a restored index anew, and keeps the old copy meanwhile, as an heir must.
-            let taken = entry.taken.as_ref().and_then(|taken| taken.history.as_ref()).filter(|_| described.is_restored());
-            let was_restored = taken.zip(described.shards.first()).is_some_and(|(taken, now)| *taken != now.history);
+            let taken = entry.taken.as_ref().and_then(|taken| taken.history.as_ref());
+            let has_other_history = taken.zip(described.shards.first()).is_some_and(|(taken, now)| *taken != now.history);
+            let was_restored = described.is_restored() && has_other_history;
             let is_left_to_group = was_restored && !state.holds_back(state.index(index)?);
             return Ok(is_left_to_group.then(|| command(Default::default(), None)));
         };
@@ -255,9 +256,10 @@ async fn take_leases(services: &CcrServices, context: &Context, state: &ClusterS
                 Err(error) => return Err(error),
             }
         }
-        match calls::renew_lease(services, state, entry, follower, number, SeqNo(stats.confirmed()), None).await.map(drop) {
+        match calls::renew_lease(services, state, entry, follower, number, SeqNo(stats.confirmed()), None).await {
             Err(Error::RetentionLeaseNotFound { .. }) => gone.push(number),
-            renewed => renewed?,
+            Err(error) => return Err(error),
+            Ok(_) => {}
         }
     }
     Ok(gone)

@@ -114,7 +114,7 @@ fn permitted(services: &CcrServices, context: &Context, state: &ClusterState, re
 /// Returns the replication of an index that can be promoted by itself.
 fn promotable<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, index: &str) -> Result<&'a ReplicationEntry> {
     api::refuse_member(state, context, index, "_promote")?;
-    services.failover.check_promote(state, index)?;
+    services.failover.promotion.check(state, index)?;
     api::entry_of(state, index)
 }
 
@@ -199,8 +199,10 @@ async fn promote_one(
         limit = drain.left();
     }
     let mut promoted = source.drain(services, context, index, limit).await;
-    if let Some(entry) = before.replications.get(index).filter(|_| !promoted.leader_answered) {
-        services.failover.note_silent_leader(services, &entry.leader_alias).await;
+    if !promoted.leader_answered
+        && let Some(entry) = before.replications.get(index)
+    {
+        services.failover.promotion.record_silent_leader(services, &entry.leader_alias).await;
     }
     let opening = context.within(OPEN_LIMIT);
     promoted.failure = match request.pushes_back {
@@ -276,7 +278,9 @@ pub async fn complete(services: &CcrServices, context: &Context, before: &Cluste
 async fn count_missing(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let mut is_promoted = promoted.failure.is_none();
     planted!(LossUnderstated, is_promoted = false);
-    if let Some(entry) = before.replications.get(&promoted.index).filter(|_| is_promoted) {
+    if is_promoted
+        && let Some(entry) = before.replications.get(&promoted.index)
+    {
         services.source_of(entry).complete_promotion(services, context, before, promoted).await;
     }
 }
@@ -286,10 +290,13 @@ pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &
     let Some(entry) = before.replications.get(&promoted.index) else { return };
     let described = describe_leader(services, before, entry).await;
     let is_leader_reachable = is_answer(described.as_ref());
-    let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
+    let now = match described {
+        Some(Ok(response)) if promoted.leader_answered => Some(response.policy),
+        _ => None,
+    };
     let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
-    services.failover.add_note(services, before, promoted);
+    services.failover.promotion.report_sync_state(services, before, promoted);
     if is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
         promoted.put_in_doubt(match entry.has_lost_history() {
             true => "the leader was restored from a backup, or has lost operations that this index has; its later writes are not counted",

@@ -151,7 +151,7 @@ pub enum ShardStatus {
         details: BootstrapDetails,
         /// The last error that interrupted the shard.
         failure: Option<Error>,
-        /// The time of that error, in epoch milliseconds. Nodes of earlier releases omit it.
+        /// The time of that error, in epoch milliseconds.
         failed_millis: Option<i64>,
     },
 }
@@ -165,7 +165,7 @@ pub struct LeaderContact {
     pub answered_millis: Option<i64>,
     /// The last error that interrupted replication, unless replication has continued since.
     pub failure: Option<Error>,
-    /// The time of that error, in epoch milliseconds. Nodes of earlier releases omit it.
+    /// The time of that error, in epoch milliseconds.
     pub failed_millis: Option<i64>,
 }
 

@@ -281,7 +281,10 @@ pub fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Result<()
     });
     let mut rules = MappingRules::unlimited();
     rules.value_defaults = MappingRules::from_settings(&leader.settings).value_defaults;
-    if ours == theirs { Ok(()) } else { here.mapping.merge(&theirs, &rules).map(drop) }
+    if ours != theirs {
+        here.mapping.merge(&theirs, &rules)?;
+    }
+    Ok(())
 }
 
 /// Decides which shards of a paused follower need a delta resync. `gone` lists the shards whose missing operations the leader no longer
@@ -359,8 +362,11 @@ pub(crate) fn is_lossless(entry: &ReplicationEntry, shard: u32) -> bool {
 
 /// Runs the history comparison on the node of the shard's primary.
 async fn compare(services: &CcrServices, context: &Context, state: &ClusterState, pair: &ShardPair) -> Result<Compared> {
-    let node = state.primary_node(&pair.uuid, pair.shard).filter(|_| state.is_primary_started(&pair.uuid, pair.shard));
+    let node = state.primary_node(&pair.uuid, pair.shard);
     let inactive = || Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active", pair.uuid, pair.shard) };
+    if !state.is_primary_started(&pair.uuid, pair.shard) {
+        return Err(inactive());
+    }
     ask(services, context, node.ok_or_else(inactive)?, CompareHistory(pair.clone()), COMPARE_LIMIT * 2).await
 }
 

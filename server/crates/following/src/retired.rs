@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
-use tandem_action::requests::copy_stats;
+use tandem_action::monitor::copy_stats::copy_stats;
 use tandem_api::retired::{PurgeRetiredRequest, RestoreRetiredRequest};
 use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, log, pattern};
 use tandem_indices::ShardKey;

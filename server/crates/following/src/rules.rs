@@ -52,7 +52,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: RuleRequest
     let (rule, _) = authorized(services, context, checked(request)?).await?;
     resolve::refuse_read_only(&services.cluster.state())?;
     if rule.synchronous && !services.cluster.state().follow_rules.contains_key(&rule.key()) {
-        services.failover.put_rule(services, context, &rule).await?;
+        services.failover.synchronous_rules.put(services, context, &rule).await?;
     }
     match services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await {
         Err(cause @ Error::AlreadyExists { .. }) => Err(Error::FollowRuleExists { cause: Box::new(cause) }),
@@ -141,7 +141,7 @@ pub async fn delete(services: &CcrServices, context: &Context, request: RuleRequ
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if let Some(rule) = state.follow_rules.get(&FollowRule::key_of(&leader_alias, &name)).filter(|rule| rule.synchronous) {
-        services.failover.delete_rule(services, context, rule).await;
+        services.failover.synchronous_rules.delete(services, context, rule).await;
     }
     services.cluster.submit(context, Command::DeleteFollowRule(DeleteFollowRule { leader_alias, name })).await.map(|_| ())
 }
@@ -162,7 +162,8 @@ pub(crate) async fn end_with_stream(services: &CcrServices, context: &Context, i
     let state = services.cluster.state();
     let Some(rule) = state.stream_writing_to(index).and_then(|stream| of_stream(&state, stream)) else { return Ok(()) };
     let command = DeleteFollowRule { leader_alias: rule.leader_alias.clone(), name: rule.name.clone() };
-    services.cluster.submit(context, Command::DeleteFollowRule(command)).await.map(drop)
+    services.cluster.submit(context, Command::DeleteFollowRule(command)).await?;
+    Ok(())
 }
 
 /// Returns the leader alias and the rule name of a pause, resume or delete request. Rejects a request with patterns.

@@ -56,7 +56,7 @@ pub trait ShardWork: Send {
     }
 
     /// Whether something else deals with this error at present, so that it is retried even if it is permanent.
-    fn is_excused(&self, _error: &Error) -> bool {
+    fn is_handled_elsewhere(&self, _error: &Error) -> bool {
         false
     }
 
@@ -81,7 +81,7 @@ pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl 
         let Err(error) = work.recover(error).await else { continue };
 
         // If the pause is not committed, the work goes on and meets the error again.
-        if retries.on_error(&error) == OnError::Pause && !work.is_excused(&error) && pause(error.clone()).await {
+        if retries.on_error(&error) == OnError::Pause && !work.is_handled_elsewhere(&error) && pause(error.clone()).await {
             return;
         }
         work.wait_to_retry(&error, &mut backoff).await;

@@ -24,11 +24,18 @@ const STREAM_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// None at present. If the leader is unreachable, the last known values are shown.
 #[tandem_common::boxed]
 pub async fn status(services: &CcrServices, context: &Context, index: &str) -> Result<ReplicationStatus> {
-    let (mut status, added) = tokio::join!(progress(services, context, index), services.failover.status(services, context, index));
-    let protection = services.failover.protection(&services.cluster.state(), index, &status);
+    let sections = services.failover.status;
+    let (mut status, synchronous, delay) = tokio::join!(
+        progress(services, context, index),
+        sections.synchronous(services, context, index),
+        sections.delay(services, context, index),
+    );
+
+    let protection = sections.protection(&services.cluster.state(), index, &status);
     if let Some(details) = &mut status.details {
         details.protection = Some(protection);
-        (details.synchronous, details.delay) = added;
+        details.synchronous = synchronous;
+        details.delay = delay;
     }
     Ok(status)
 }
@@ -83,7 +90,10 @@ fn state_of(state: &ClusterState, follower: &IndexMetadata, details: &StatusDeta
 
 /// A retired follower shows as paused while its name is free, as any follower of a deleted index does. `_stop` restores it. Pure.
 fn of_retired(state: &ClusterState, index: &str) -> Option<ReplicationStatus> {
-    let (id, retired) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index))?;
+    if state.indices.contains_key(index) {
+        return None;
+    }
+    let (id, retired) = state.retired_follower(index)?;
     let (leader_alias, leader_index) = retired.leader.clone()?;
     let reason = format!("AutoPaused: org.opensearch.index.IndexNotFoundException, {}; it is retired with the id [{id}]", retired.reason);
     let details = StatusDetails { reason, leader_alias, leader_index, follower_index: index.to_owned(), ..StatusDetails::default() };
@@ -177,7 +187,7 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
     let key = (follower.uuid.clone(), number);
     let shard_id = format!("[{}][{number}]", follower.name);
     let waits = resync::waits(entry, number);
-    if let Some((shard, _)) = services.indices.active_primary(&key).ok().filter(|_| !waits) {
+    if !waits && let Ok((shard, _)) = services.indices.active_primary(&key) {
         let history = shard.history();
         // Under a delay the global checkpoint stays behind on purpose, so the lag counts what has been received.
         let at = shard.confirmed_checkpoint();
@@ -218,7 +228,10 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
     }
     let copy = state.primary(&follower.uuid, number);
     let initializing = copy.is_some_and(|copy| copy.state == CopyState::Initializing);
-    let numbers = services.indices.recovery_progress(&key).filter(|_| initializing || waits)?.get();
+    if !initializing && !waits {
+        return None;
+    }
+    let numbers = services.indices.recovery_progress(&key)?.get();
     let percent = |part: u64, whole: u64| if whole == 0 { 0.0 } else { part as f64 * 100.0 / whole as f64 };
     let end = if numbers.end_time == 0 { clock::wall_millis() } else { numbers.end_time };
     let details = BootstrapDetails {
@@ -231,6 +244,7 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
         start_time: numbers.start_time,
         running_time: if numbers.start_time == 0 { 0 } else { (end - numbers.start_time).max(0) },
     };
-    let (failure, failed_millis) = services.follow_progress(&key).filter(|_| waits).and_then(|progress| progress.failure()).unzip();
+    let progress = if waits { services.follow_progress(&key) } else { None };
+    let (failure, failed_millis) = progress.and_then(|progress| progress.failure()).unzip();
     Some(ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis })
 }

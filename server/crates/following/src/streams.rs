@@ -53,7 +53,8 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     });
     let starts: Vec<_> = unfollowed.map(|request| api::start(services, context, request)).collect();
     join_in_batches(STARTED_AT_ONCE, starts).await.into_iter().collect::<Result<()>>()?;
-    services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await.map(drop)
+    services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await?;
+    Ok(())
 }
 
 /// Lists the open backing indices of the leader's data stream; none if it has no such stream.
@@ -88,7 +89,8 @@ async fn set_paused(services: &CcrServices, context: &Context, stream: &str, pau
     let state = services.cluster.state();
     let Some(rule) = rules::of_stream(&state, stream).filter(|rule| rule.paused != paused) else { return Ok(()) };
     let command = PauseFollowRule { leader_alias: rule.leader_alias.clone(), name: rule.name.clone(), paused, forgets_position: false };
-    services.cluster.submit(context, Command::PauseFollowRule(command)).await.map(drop)
+    services.cluster.submit(context, Command::PauseFollowRule(command)).await?;
+    Ok(())
 }
 
 /// Stops following an index or a data stream.

@@ -26,7 +26,8 @@ pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, caus
         let Some(entry) = super::running_entry(services, index, epoch) else { return Ok(()) };
         let command = command(services, index, &entry, cause).await;
         let committed = services.cluster.submit(&Context::background(ACTION), command).await;
-        committed.map(drop).inspect_err(|refused| log::info!(index, %refused, "the end of a replication was not committed"))
+        committed.inspect_err(|refused| log::info!(index, %refused, "the end of a replication was not committed"))?;
+        Ok::<(), Error>(())
     };
     _ = retry(RETRIES.backoff(), attempt, |_| true).await;
 }
@@ -43,17 +44,26 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
     pause(index, entry, cause)
 }
 
-fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
-    let follower_index = index.to_owned();
+fn pause(index: &str, entry: &ReplicationEntry, trigger: Cause<'_>) -> Command {
     // The messages match those of the OpenSearch replication plugin.
-    let reason = match cause {
-        Cause::Cancelled => PauseCause::Other.reason("Index replication task was cancelled by user"),
+    let (cause, reason) = match trigger {
+        Cause::Cancelled => {
+            let cause = PauseCause::Other;
+            (cause, cause.reason("Index replication task was cancelled by user"))
+        }
         Cause::Failed(shard, error) => {
             log::error!(index, shard, %error, "replication is paused");
-            failure_reason(index, shard, error)
+            (PauseCause::from_error(error), failure_reason(index, shard, error))
         }
     };
-    Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
+
+    Command::PauseReplication(PauseReplication {
+        follower_index: index.to_owned(),
+        state: ReplicationState::Paused,
+        reason,
+        cause: Some(cause),
+        epoch: Some(entry.epoch),
+    })
 }
 
 fn failure_reason(index: &str, shard: u32, error: &Error) -> String {
@@ -172,7 +182,7 @@ mod tests {
         ] {
             let reason = failure_reason("f", 0, &error);
             assert_eq!(reason, format!("AutoPaused:  + [[f][0] - {class} - \"{error}\"], "));
-            assert_eq!(PauseCause::of(&reason), cause);
+            assert_eq!(PauseCause::stored_or_parsed(None, &reason), cause);
         }
     }
 
@@ -182,7 +192,7 @@ mod tests {
             (ErrorKind::LeaderRestored.because("reworded"), PauseCause::LeaderRestored),
             (Error::illegal_argument("unknown field [restored from a snapshot]"), PauseCause::Other),
         ] {
-            assert_eq!(PauseCause::of(&failure_reason("f", 0, &error)), cause);
+            assert_eq!(PauseCause::stored_or_parsed(None, &failure_reason("f", 0, &error)), cause);
         }
     }
 }

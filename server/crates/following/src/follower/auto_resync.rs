@@ -6,7 +6,7 @@
 use super::shard_task::{ACTION, ShardTask};
 use crate::resync::{self, ShardPair};
 use tandem_common::env::rng;
-use tandem_common::{Context, Error, Result, SeqNo, feature_level, log};
+use tandem_common::{Context, Error, Result, SeqNo, log};
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, FollowFork, WantedDeltas};
 use tandem_state::{IndexMetadata, ReplicationEntry};
@@ -15,9 +15,8 @@ use tandem_state::{IndexMetadata, ReplicationEntry};
 pub(super) fn applies(task: &ShardTask, entry: &ReplicationEntry, error: &Error) -> bool {
     let state = task.services.cluster.state();
     matches!(error, Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. })
-        && state.feature_level >= feature_level::PAIR_OPERATIONS
         && state.group_of_follower(&task.index).is_some_and(|group| group.options.standby)
-        && task.waits_for_group(entry)
+        && task.gets_metadata_from_group(entry)
         && !resync::waits(entry, task.number)
 }
 
@@ -33,7 +32,8 @@ pub(super) async fn request(task: &ShardTask, entry: &ReplicationEntry) -> Resul
     log::warn!(index = task.index, shard = task.number, "the leader no longer has the operations that this standby lacks; resyncing");
     let deltas = WantedDeltas { id: rng::next_u64(), shards: vec![task.number], mapping: None, is_lossless: true };
     let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas };
-    task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await.map(drop)
+    task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await?;
+    Ok(())
 }
 
 /// Checks a pinned state of the leader, which has the shard's operations up to `shared`. Then waits for the leader's analyzers.
@@ -44,7 +44,7 @@ pub(super) async fn request(task: &ShardTask, entry: &ReplicationEntry) -> Resul
 pub(super) async fn check_source(task: &ShardTask, entry: &ReplicationEntry, shard: &IndexShard, shared: SeqNo) -> Result<()> {
     require_all_shared(Some(shared), shard.max_seq_no())?;
     let leader = describe_unless_rolled_back(task, entry).await?;
-    if task.waits_for_group(entry) {
+    if task.gets_metadata_from_group(entry) {
         task.wait_for_group(shard, 0, leader.settings_version).await?;
     }
     Ok(())

@@ -4,12 +4,11 @@
 //! it has applied something that the leader gave up, or the leader no longer has the operations that it lacks.
 
 use super::shard_task::{ACTION, ShardTask};
-use crate::calls::{CALL_LIMIT, lease_of, renew_lease, shard_ref};
+use crate::calls::{CALL_LIMIT, renew_lease};
 use crate::resync::{self, ShardPair};
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, SeqNo, Subject, log};
 use tandem_indices::history::deltas::read_lineage;
-use tandem_proto::history as wire;
 use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::delay::{CrossFork, DelayCommand};
 use tandem_state::command::{Command, FollowFork};
@@ -107,18 +106,7 @@ async fn lease_after(
     fork_point: SeqNo,
 ) -> Result<bool> {
     let last = here.max_seq_no.min(fork_point);
-    let mut renewed = renew_lease(&task.services, state, entry, index, task.number, last, Some(&here.lineage)).await;
-    if here.max_seq_no > fork_point && renewed.as_ref().is_ok_and(|response| !response.held_at_fork) {
-        // A leader of an older release moves no lease backwards.
-        let shard = Some(shard_ref(entry, task.number));
-        let (lease_id, _) = lease_of(state, index, task.number);
-        task.services
-            .remotes
-            .get(state, &entry.leader_alias)?
-            .remove_lease(wire::RemoveLeaseRequest { shard, lease_id }, CALL_LIMIT)
-            .await?;
-        renewed = renew_lease(&task.services, state, entry, index, task.number, last, None).await;
-    }
+    let renewed = renew_lease(&task.services, state, entry, index, task.number, last, Some(&here.lineage)).await;
 
     match renewed {
         Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(false),
@@ -152,7 +140,8 @@ async fn describe(task: &ShardTask, entry: &ReplicationEntry) -> Result<IndexMet
 
 async fn want_deltas(task: &ShardTask, entry: &ReplicationEntry, shards: Vec<u32>, leader: &IndexMetadata) -> Result<()> {
     let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas: resync::wanted(shards, leader) };
-    task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await.map(drop)
+    task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await?;
+    Ok(())
 }
 
 #[cfg(test)]

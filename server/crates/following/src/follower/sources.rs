@@ -78,7 +78,7 @@ pub(super) async fn before_gain(
     let mut by_role: BTreeMap<String, Vec<(&IndexMetadata, &ReplicationEntry)>> = BTreeMap::new();
     for (name, entry) in state.replications.iter() {
         if entry.is_running()
-            && entry.taken.is_none()
+            && !entry.is_in_group()
             && entry.leader_alias == gaining.leader_alias
             && let Some(holder) = state.indices.get(name)
             && gained.iter().any(|alias| holder.aliases.contains_key(*alias))
@@ -127,7 +127,8 @@ pub(super) async fn note(services: &CcrServices, entry: &ReplicationEntry, comma
     if entry.replaced_by.is_empty() {
         log::info!(index = command.follower_index, "an index stays until what replaces it is copied");
     }
-    services.cluster.submit(&Context::background(ACTION), Command::NoteReplacements(command)).await.map(drop)
+    services.cluster.submit(&Context::background(ACTION), Command::NoteReplacements(command)).await?;
+    Ok(())
 }
 
 /// Returns the leader indices that replace a follower and are not complete here.

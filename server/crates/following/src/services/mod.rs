@@ -3,7 +3,7 @@
 mod failover;
 mod source;
 
-pub use failover::Failover;
+pub use failover::{FailoverHooks, InSyncSet, PromotionSafety, StatusSections, SyncStateCache, SyncStateReports, SynchronousRules};
 pub use source::{Sink, Source, StartRequest};
 
 use super::bulk_tasks::BulkTasks;
@@ -36,7 +36,7 @@ pub struct CcrServices {
     /// The kinds of leader. The first that serves a connection or a follower is its source.
     pub sources: &'static [&'static dyn Source],
     /// What failover adds to following.
-    pub failover: &'static dyn Failover,
+    pub failover: &'static FailoverHooks,
     /// The auto-follow rules that this node runs as the cluster manager.
     pub rules: Arc<RuleProgress>,
     /// The bulk tasks that were started on this node.
@@ -64,7 +64,7 @@ impl Slot {
 
 impl CcrServices {
     /// Extends the services of a node. The last of `sources` must serve every connection and follower.
-    pub fn new(node: Services, sources: &'static [&'static dyn Source], failover: &'static dyn Failover) -> Self {
+    pub fn new(node: Services, sources: &'static [&'static dyn Source], failover: &'static FailoverHooks) -> Self {
         Self {
             node: Arc::new(node),
             sources,

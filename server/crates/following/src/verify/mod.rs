@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
-use tandem_common::{Backoff, Context, Error, NodeId, Result, feature_level, join_all, retry};
+use tandem_common::{Backoff, Context, Error, NodeId, Result, join_all, retry};
 use tandem_state::ClusterState;
 
 /// How many shards a node compares at a time. While one waits for its pin or for the leader, another uses the throttle.
@@ -48,7 +48,8 @@ pub type VerifiedIndices = Vec<(String, Result<Vec<VerifiedShard>>)>;
 /// No replication is in progress, or the index is in a group.
 pub fn check_verifiable(state: &ClusterState, context: &Context, index: &str) -> Result<()> {
     refuse_member(state, context, index, "_verify")?;
-    entry_of(state, index).map(drop)
+    entry_of(state, index)?;
+    Ok(())
 }
 
 /// Compares every shard of a follower index, which may be the member of a group.
@@ -140,13 +141,14 @@ impl Run<'_> {
         let state = self.services.cluster.state();
         let source = self.services.source_of(entry_of(&state, index)?);
         let uuid = &state.index(index)?.uuid;
-        let node = state.primary_node(uuid, shard).filter(|_| state.is_primary_started(uuid, shard)).cloned();
-        let node = node.ok_or_else(|| Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") })?;
-        let progress = self.options.task.as_deref().filter(|_| state.feature_level >= feature_level::FAST_DIGESTS);
+        let node = match state.primary_node(uuid, shard) {
+            Some(node) if state.is_primary_started(uuid, shard) => node.clone(),
+            _ => return Err(Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") }),
+        };
         drop(state);
 
         let comparing = source.verify_shard(self.services, self.context, &node, index, shard, self.options.depth);
-        let Some(progress) = progress else { return comparing.await };
+        let Some(progress) = self.options.task.as_deref() else { return comparing.await };
         tokio::select! {
             biased;
             verified = comparing => verified,
@@ -185,7 +187,7 @@ tandem_action::requests! {
     /// Verifies that a follower shard has the same contents as its leader.
     VerifyShard(index: String, shard: u32) -> VerifiedShard, "Verify" => "Verified" { shard::verify_shard(services, &index, shard).await }
 
-    /// Returns how far the comparison of a shard has come. From feature level 13.
+    /// Returns how far the comparison of a shard has come.
     ProgressOfShard(index: String, shard: u32) -> ShardProgress, "VerifyProgress" => "VerifyProgress" {
         let key = (entry_of(&services.cluster.state(), &index)?.follower_uuid.clone(), shard);
         Ok(services.follow_progress(&key).map(|progress| *progress.compared.lock()).unwrap_or_default())

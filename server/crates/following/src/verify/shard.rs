@@ -171,15 +171,15 @@ where
 impl Sides<'_> {
     /// Returns the (follower, leader) digests of a range.
     async fn digests(&self, from: i64, to: i64) -> Result<(Digest, Digest)> {
-        let (pin_id, by_murmur) = (self.pinned.pin_id, self.pinned.knows_murmur);
-        let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id, from_seq_no: from, to_seq_no: to, by_murmur };
+        let pin_id = self.pinned.pin_id;
+        let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id, from_seq_no: from, to_seq_no: to, by_murmur: true };
         let is_whole_shard = from == 0 && to >= self.pinned.checkpoint;
         let report = |scan: &DigestScan| {
             if is_whole_shard {
                 *self.progress.compared.lock() = ShardProgress { documents: scan.digest().documents, fraction: scan.fraction_done() };
             }
         };
-        let here = digests::of_range(self.indices, self.follower.clone(), SeqNo(from)..=SeqNo(to), digests::method(by_murmur), &report);
+        let here = digests::of_range(self.indices, self.follower.clone(), SeqNo(from)..=SeqNo(to), &report);
         let (here, there) = tokio::try_join!(here, self.remote.digest_range(request, DIGEST_LIMIT))?;
         Ok((here, digests::from_wire(&there)?))
     }

@@ -319,7 +319,7 @@ impl<'a> Feed<'a> {
         let on_disk = self.shard.confirmed_checkpoint();
         let wanted = state.index_by_uuid(&self.entry.follower_uuid).map_or(1, |index| MIN_IN_SYNC_COPIES.get(&index.settings));
         // An index that has been promoted confirms nothing, which keeps its old leader from acknowledging.
-        let may_confirm = self.task.entry().is_some() && (wanted <= 1 || 1 + self.shard.copies_in_sync().len() >= wanted);
+        let may_confirm = self.task.running_entry().is_some() && (wanted <= 1 || 1 + self.shard.copies_in_sync().len() >= wanted);
 
         let mut cursors = self.cursors.lock();
         if may_confirm {
@@ -341,7 +341,7 @@ impl<'a> Feed<'a> {
         let state = self.task.services.cluster.state();
         let cursors = *self.cursors.lock();
         let (mapping_version, known) = state.received_versions(state.replications.get(&self.task.index).map_or(self.entry, |now| &**now));
-        let known = if self.task.keeps_metadata() { Some(known) } else { None };
+        let known = if self.task.acts_for_index() { Some(known) } else { None };
 
         wire::ReadOperationsRequest {
             shard: Some(shard_ref(self.entry, self.task.number)),
