@@ -15,7 +15,10 @@ fn has_dates(version: ServerVersion) -> bool {
 
 /// Returns the name of a dated backing index without its date. Pure.
 pub(super) fn undated(version: ServerVersion, name: &str) -> Option<String> {
-    let (dated, generation) = split_backing_name(name).filter(|_| has_dates(version))?;
+    if !has_dates(version) {
+        return None;
+    }
+    let (dated, generation) = split_backing_name(name)?;
     let (stream, date) = dated.rsplit_once('-')?;
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len());
     (!stream.is_empty() && date.split('.').map(digits).eq([4, 2, 2].map(Some))).then(|| backing_index_name(stream, generation))
@@ -25,8 +28,10 @@ pub(super) fn undated(version: ServerVersion, name: &str) -> Option<String> {
 /// Pure.
 pub(super) fn name_here(state: &ClusterState, alias: &str, version: ServerVersion, name: &str) -> String {
     let is_followed_dated = || state.replications.values().any(|entry| entry.leader_alias == alias && entry.leader_name() == name);
-    let undated = undated(version, name).filter(|_| !is_followed_dated());
-    undated.unwrap_or_else(|| name.to_owned())
+    match undated(version, name) {
+        Some(undated) if !is_followed_dated() => undated,
+        _ => name.to_owned(),
+    }
 }
 
 /// Returns the name that the old cluster has for an index; `name` itself if it has no other. A backing index that was renamed there is

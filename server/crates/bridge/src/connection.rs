@@ -171,7 +171,10 @@ pub async fn connection_info(services: &CcrServices) -> Vec<ConnectionInfo> {
 
 /// Reads the `hits.total` of a search, unless it is only a lower bound. Elasticsearch 6 gives a bare number.
 pub(super) fn exact_total(total: &Value) -> Option<u64> {
-    total.as_u64().or_else(|| total["value"].as_u64().filter(|_| total["relation"] == "eq"))
+    if total["relation"] == "eq" {
+        return total["value"].as_u64();
+    }
+    total.as_u64()
 }
 
 /// Percent-encodes a path segment or the value of a parameter.
@@ -291,7 +294,9 @@ impl Connection {
     /// No complete response arrived, or the node's settings of the connection are not usable.
     #[tandem_common::boxed]
     pub async fn send(&self, method: Method, target: &str, body: Body) -> Result<Reply> {
-        if let Some(peer) = self.2.as_ref().filter(|_| method != Method::GET) {
+        if method != Method::GET
+            && let Some(peer) = self.2.as_ref()
+        {
             let root: Value = self.send_unguarded(Method::GET, "/", Body::None).await?.json()?;
             if let Some(reason) = peer.mismatch(self.alias(), &root)? {
                 return Err(identity::wrong_cluster(reason));

@@ -39,7 +39,9 @@ impl Repaired {
             let length = match rest {
                 [b'"', ..] => {
                     if owner.is_none_or(|owner| depth <= owner) {
-                        ids.extend(rest.starts_with(ID).then_some(text.len() + ID.len()));
+                        if rest.starts_with(ID) {
+                            ids.push(text.len() + ID.len());
+                        }
                         owner = rest.starts_with(SOURCE).then_some(depth);
                     }
                     copy_string(rest, &mut text)

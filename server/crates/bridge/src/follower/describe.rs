@@ -50,7 +50,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         _ => return Err(Error::illegal_argument(format!("[{name}] stands for several indices; follow them with a rule or a group"))),
     };
     let metadata = &state["metadata"]["indices"][name];
-    let uuid = shown["settings"]["index.uuid"].as_str().filter(|_| metadata.is_object());
+    let uuid = if metadata.is_object() { shown["settings"]["index.uuid"].as_str() } else { None };
     let uuid = IndexUuid(uuid.ok_or_else(|| super::poller::no_primary(name, 0))?.to_owned());
     if metadata["state"] != "open" {
         return Err(Error::IndexClosed { index: name.clone(), uuid });

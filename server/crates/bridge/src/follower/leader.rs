@@ -251,7 +251,10 @@ impl Leader for LeaderShard {
         let target = format!("/{index}/_doc/0?routing={}&preference={preference}&refresh=true&realtime=false&_source=false", self.routing);
         let reply = self.connection.send(Method::GET, &target, Body::None).await?;
         let is_absent = reply.status == 404 && serde_json::from_slice::<Value>(&reply.body).is_ok_and(|body| body["found"] == false);
-        if is_absent { Ok(()) } else { reply.success().map(drop) }
+        if !is_absent {
+            reply.success()?;
+        }
+        Ok(())
     }
 
     async fn read(&self, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Answer<Vec<Hit>>> {

@@ -47,8 +47,11 @@ impl Stats {
 }
 
 fn poll_of(copy: &Value) -> Option<Poll> {
+    if !is_active_primary(&copy["routing"]) {
+        return None;
+    }
     Some(Poll {
-        node: copy["routing"]["node"].as_str().filter(|_| is_active_primary(&copy["routing"]))?.to_owned(),
+        node: copy["routing"]["node"].as_str()?.to_owned(),
         history: copy["commit"]["user_data"]["history_uuid"].as_str().unwrap_or_default().to_owned(),
         checkpoint: copy["seq_no"]["global_checkpoint"].as_i64()?,
         max_seq_no: copy["seq_no"]["max_seq_no"].as_i64()?,

@@ -74,7 +74,7 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
     let mut start = api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index);
-    vector_format::choose(services, context, &mut start.index).await;
+    vector_format::choose(&mut start.index);
     Ok(StartReplication { own_history: true, rest: Some(rest), ..start })
 }
 
@@ -114,7 +114,8 @@ pub(crate) async fn plan_resume(
     analysis::check_follower(services, context, &leader, &entry.overrides).await?;
     let histories = histories(&connection, &leader).await?;
     let is_same = leader.uuid == entry.leader_uuid && entry.rest.as_ref().is_some_and(|rest| rest.histories == histories);
-    if force && (!is_same || PauseCause::of(&entry.reason) != PauseCause::Requested) {
+    let has_paused_itself = entry.pause_cause().is_some_and(|cause| cause != PauseCause::Requested);
+    if force && (!is_same || has_paused_itself) {
         return Ok(None);
     }
     if !is_same {

@@ -184,7 +184,11 @@ impl Store for LocalShard {
         let (scanned, except) = (searcher.clone(), Arc::new(missing.except.clone()));
         let origins = blocking::run(move || {
             let mut origins = Vec::new();
-            scanned.visit_origins(&hull, &mut |origin| origins.extend(covers(&ranges, origin.seq_no).then_some(origin)))?;
+            scanned.visit_origins(&hull, &mut |origin| {
+                if covers(&ranges, origin.seq_no) {
+                    origins.push(origin);
+                }
+            })?;
             Ok(origins)
         });
         for some in origins.await?.chunks(DELETES_MAX) {
@@ -193,7 +197,9 @@ impl Store for LocalShard {
                 let mut deletes = Vec::with_capacity(some.len());
                 for origin in some {
                     let id = searcher.id_at(origin)?;
-                    if let Some(document) = searcher.get(&id)?.filter(|_| !except.contains(&id)) {
+                    if let Some(document) = searcher.get(&id)?
+                        && !except.contains(&id)
+                    {
                         deletes.push(operation(term, (id, document.routing), document.version.saturating_add(1), LoggedKind::Delete));
                     }
                 }

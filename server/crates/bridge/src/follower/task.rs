@@ -60,7 +60,9 @@ impl ShardWork for ShardTask {
             None => self.copy = Some(CopyTask::begin(LocalShard::open(&self.services, &self.index, self.number)?).await?),
             Some(copy) if copy.local.is_current() => {
                 let outcome = copy.step().await;
-                if let Some(error) = outcome.as_ref().err().filter(|_| copy.local.progress.failure().is_none()) {
+                if let Err(error) = &outcome
+                    && copy.local.progress.failure().is_none()
+                {
                     log::warn!(index = self.index, shard = self.number, %error, "following was interrupted");
                 }
                 copy.has_more = outcome?;
@@ -150,7 +152,9 @@ impl CopyTask {
         };
         self.tick = tick.number;
         let shared = self.shared_poll(&tick)?;
-        if let Some(versions) = tick.versions.get(&leader.index).filter(|_| local.shard.shard_id().shard == 0) {
+        if local.shard.shard_id().shard == 0
+            && let Some(versions) = tick.versions.get(&leader.index)
+        {
             local.sync_metadata(*versions).await?;
         }
         self.round(shared, Occasion::Tick).await
@@ -182,7 +186,8 @@ impl CopyTask {
             has_swept |= !self.rounds.is_sweeping() || self.rounds.checkpoint() > before;
         }
         // The number of documents is that of the last refresh, and is compared next.
-        self.local.searcher().await.map(drop)
+        self.local.searcher().await?;
+        Ok(())
     }
 
     #[tandem_common::boxed]

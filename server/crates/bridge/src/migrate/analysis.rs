@@ -28,7 +28,9 @@ pub(super) async fn send(work: &mut Work<'_>, index: &IndexMetadata, there: &Old
     let Some(found) = work.services.cluster.state().pushes.get(&index.uuid).cloned() else { return Ok(()) };
     let (_, lacking) = there.lacking(changed);
     if push::has_not_begun(&found) {
-        work.migration.ledger.refused.extend((!lacking.is_empty()).then(|| (subject, "the old index stays blocked".to_owned())));
+        if !lacking.is_empty() {
+            work.migration.ledger.refused.insert(subject, "the old index stays blocked".to_owned());
+        }
         return Ok(());
     }
     if !lacking.is_empty() || there.is_closed() || there.target.is_blocked() {
@@ -63,7 +65,9 @@ async fn put_closed(connection: &Connection, found: &Push, settings: &Map<String
     }
     let mut block = write_block();
     // A closing would wait for the copy that the fence never lets start.
-    block.extend(push::stops_other_writers(found).then(|| (WAIT_FOR_ACTIVE_SHARDS.key.to_owned(), Value::from("1"))));
+    if push::stops_other_writers(found) {
+        block.insert(WAIT_FOR_ACTIVE_SHARDS.key.to_owned(), Value::from("1"));
+    }
     target::put_settings(connection, &found.target, &block).await?;
     require_acknowledged(connection, &format!("/{}/_close", encode(&found.target)), None).await?;
     target::put_settings(connection, &found.target, settings).await

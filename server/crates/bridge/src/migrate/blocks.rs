@@ -39,12 +39,14 @@ fn update(work: &Work<'_>, names: &[String], changes: Settings) -> UpdateIndexSe
 pub(super) async fn put(work: &Work<'_>, names: &[String]) -> Result<()> {
     let mut changes = Settings::new();
     changes.set(BLOCKS_WRITE.key, "true");
-    work.services.cluster.submit(&work.context, Command::UpdateIndexSettings(update(work, names, changes))).await.map(drop)
+    work.services.cluster.submit(&work.context, Command::UpdateIndexSettings(update(work, names, changes))).await?;
+    Ok(())
 }
 
 /// Lifts the write block.
 #[tandem_common::boxed]
 pub(super) async fn lift(work: &Work<'_>, names: &[String]) -> Result<()> {
     let changes: Settings = [(BLOCKS_WRITE.key.to_owned(), SettingValue::Null)].into_iter().collect();
-    put_settings::commit(work.services, &work.context, update(work, names, changes)).await.map(drop)
+    put_settings::commit(work.services, &work.context, update(work, names, changes)).await?;
+    Ok(())
 }

@@ -60,8 +60,12 @@ pub(super) async fn close_here(work: &mut Work<'_>) -> Result<()> {
     let (state, mut open, mut to_unblock) = (work.services.cluster.state(), Vec::new(), Vec::new());
     for (name, had_block) in &work.migration.ledger.reopened {
         let Some(index) = state.indices.get(name) else { continue };
-        open.extend((index.state == IndexState::Open).then(|| name.clone()));
-        to_unblock.extend((BLOCKS_WRITE.get(&index.settings) && !*had_block).then(|| name.clone()));
+        if index.state == IndexState::Open {
+            open.push(name.clone());
+        }
+        if BLOCKS_WRITE.get(&index.settings) && !*had_block {
+            to_unblock.push(name.clone());
+        }
     }
     if !open.is_empty() {
         open_close::close(&work.services.cluster, &work.context, named(open)).await?;

@@ -138,7 +138,8 @@ async fn create_with_settings(work: &mut Work<'_>, index: &IndexMetadata) -> Res
         settings.extend(write_block());
         match Target::create(&work.connection, &index.name, index, settings).await {
             Err(error) if error.class() == ErrorClass::Invalid => refusal = Some(error.to_string()),
-            created => return created.map(drop),
+            Err(error) => return Err(error),
+            Ok(_) => return Ok(()),
         }
     }
     Target::create(&work.connection, &index.name, index, write_block()).await?;
@@ -166,9 +167,9 @@ async fn put(work: &Work<'_>, index: &IndexMetadata) -> Result<()> {
 fn to_record(work: &Work<'_>, index: &IndexMetadata, there: Target) -> FencedIndex {
     let present = there.settings_while_pushed(true).1.into_iter().chain(there.settings_that_stall().1).collect();
     let mut noted = MigratedIndex { former_settings: without_fence(index, present), ..MigratedIndex::default() };
-    match work.migration.indices.get(&index.name).filter(|_| work.migration.has(index)) {
-        Some(earlier) => noted.former_settings.extend(earlier.former_settings.clone()),
-        None => index_settings::note_block(index, &mut noted),
+    match work.migration.indices.get(&index.name) {
+        Some(earlier) if work.migration.has(index) => noted.former_settings.extend(earlier.former_settings.clone()),
+        _ => index_settings::note_block(index, &mut noted),
     }
     FencedIndex { uuid: there.uuid, settings: noted.former_settings }
 }
@@ -188,7 +189,7 @@ fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
     let Some(push) = state.pushes.get(&index.uuid) else { return };
     // The push may have found the fence of an earlier one, or the block of a rollback, in place of the former settings.
     let is_known = migration.has(index);
-    let earlier = migration.indices.get(name).filter(|_| is_known || counterpart(old, migration, name).is_some());
+    let earlier = if is_known || counterpart(old, migration, name).is_some() { migration.indices.get(name) } else { None };
     let mut former_settings = without_fence(index, push.former_settings.clone());
     former_settings.extend(earlier.map(|noted| noted.former_settings.clone()).unwrap_or_default());
     let mut noted = MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() };

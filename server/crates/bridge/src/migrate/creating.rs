@@ -23,7 +23,9 @@ pub(super) fn settle(work: &mut Work<'_>, old: &Survey) {
             if !migration.has(index) {
                 migration.ledger.creating.insert(name, uuid);
             }
-        } else if let Some(there) = old.get(&name).filter(|_| counterpart(old, migration, &name).is_none()) {
+        } else if let Some(there) = old.get(&name)
+            && counterpart(old, migration, &name).is_none()
+        {
             let fenced = there.target.settings_while_pushed(true).0.into_iter().chain(there.target.settings_that_stall().0);
             let former_settings = fenced.map(|(key, _)| (key, Value::Null)).collect();
             migration.ledger.old_uuids.insert(name.clone(), there.target.uuid.clone());

@@ -255,7 +255,8 @@ async fn put_pushes(work: &Work<'_>, old: &Survey, marks: &Marks) -> Result<()> 
         });
         push::prepare_back(work.services, &work.context, state, &name, work.migration.keeps_versions, found).await
     });
-    put.await.map(drop)
+    put.await?;
+    Ok(())
 }
 
 /// Adds the settings that only the pushes change to those that are to be restored. Release 0.10 has not noted them before.
@@ -304,7 +305,9 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
         // An alias of one index needs no flag, and gets none if it had none.
         let is_turned_off = |alias: &&String| index.aliases.get(*alias).is_some_and(|found| found.is_write_index == Some(false));
         write_indices.extend(noted.write_aliases.iter().filter(is_turned_off).map(|alias| (alias.clone(), name.clone())));
-        blocked.extend(was_blocked(noted).then(|| name.clone()));
+        if was_blocked(noted) {
+            blocked.push(name.clone());
+        }
         if let Some(policy) = noted.policy.clone().filter(|policy| migration.policies.contains_key(policy)) {
             let user = migration.user.clone();
             commands.push(match noted.progress.clone() {
@@ -363,5 +366,6 @@ async fn begin_pushes(work: &Work<'_>, names: Vec<String>, updates: Vec<Update>)
         }
         push::begin(work.services, &work.context, &name).await.or_else(|error| if is_refusal(&error) { Ok(()) } else { Err(error) })
     });
-    begun.await.map(drop)
+    begun.await?;
+    Ok(())
 }

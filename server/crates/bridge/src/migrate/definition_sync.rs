@@ -115,8 +115,6 @@ pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<Stri
     gone.retain(|(kind, name)| can_delete(&here, *kind, name));
     let changed: Vec<&Item> = items.iter().filter(|item| item.verdict != Verdict::Refused && !is_stored(&here, item)).collect();
     step.definitions = definition_commands::of(&work.context, &state.templates, &gone, &changed);
-    // A step applies its commands unchecked, also on nodes of an earlier release.
-    step.definitions.retain(|command| command.check_feature_level(&state).is_ok());
     work.submit(step).await?;
     // What the step has passed over is tried alone, which tells the reason.
     let (services, context, migration) = (work.services, &work.context, &mut *work.migration);
@@ -198,7 +196,8 @@ async fn delete(services: &CcrServices, context: &Context, kind: Kind, name: Str
         Kind::LegacyTemplate => templates::delete(services, context, TemplateKind::Legacy, &name).await,
         _ => return Ok(()),
     };
-    deleted.map(drop)
+    deleted?;
+    Ok(())
 }
 
 /// Returns the selected definitions of a kind here, each as the body that stores it. Pure.

@@ -204,8 +204,14 @@ fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known:
             Ok(())
         }
         INGEST_PIPELINE => tandem_ingest::validate(name, body, known, MAX_INGEST_PROCESSORS.get(&services.cluster_settings())),
-        SEARCH_PIPELINE => SearchPipeline::compile(name, body, Some(known)).map(drop),
-        _ => stored_form(kind, body).map(drop),
+        SEARCH_PIPELINE => {
+            SearchPipeline::compile(name, body, Some(known))?;
+            Ok(())
+        }
+        _ => {
+            stored_form(kind, body)?;
+            Ok(())
+        }
     }
 }
 
@@ -233,10 +239,17 @@ pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut P
 pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item, user: Option<User>) -> Result<()> {
     let (name, body, text) = (&item.name, &item.body, item.body.to_string());
     match Kind::named(item.kind) {
-        Some(Kind::ComponentTemplate) => templates::put_component(services, context, name, text.as_bytes(), false).await.map(drop),
-        Some(Kind::IndexTemplate) => templates::put_composable(services, context, name, text.as_bytes(), false).await.map(drop),
+        Some(Kind::ComponentTemplate) => {
+            templates::put_component(services, context, name, text.as_bytes(), false).await?;
+            Ok(())
+        }
+        Some(Kind::IndexTemplate) => {
+            templates::put_composable(services, context, name, text.as_bytes(), false).await?;
+            Ok(())
+        }
         Some(Kind::LegacyTemplate) => {
-            templates::put_legacy(services, context, name, template_body::legacy(body, 0)?, false).await.map(drop)
+            templates::put_legacy(services, context, name, template_body::legacy(body, 0)?, false).await?;
+            Ok(())
         }
         Some(kind) => definitions::put(services, context, (kind, name.clone()), body.clone(), user).await,
         None => Ok(()),

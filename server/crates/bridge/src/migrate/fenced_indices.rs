@@ -40,7 +40,10 @@ fn steps(there: &OldIndex, wanted: &Map<String, Value>) -> [Map<String, Value>; 
     let may_have_started =
         [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key, INDEX_ALLOCATION_ENABLE.key].iter().any(|key| lacking.contains_key(*key));
     let replicas: Option<u64> = wanted.get(NUMBER_OF_REPLICAS.key).and_then(Value::as_str).and_then(|count| count.parse().ok());
-    let Some(replicas) = replicas.filter(|_| may_have_started) else { return [lacking, Map::new()] };
+    if !may_have_started {
+        return [lacking, Map::new()];
+    }
+    let Some(replicas) = replicas else { return [lacking, Map::new()] };
     let setting = |count: u64| (NUMBER_OF_REPLICAS.key.to_owned(), Value::from(count.to_string()));
     lacking.extend([setting(replicas.saturating_sub(1))]);
     [lacking, Map::from_iter([setting(replicas)])]

@@ -179,7 +179,8 @@ async fn start(work: &Work<'_>, name: &str, there: &OldIndex, moving: &BTreeSet<
         rest.undated_name = (command.leader_index != name).then(|| name.to_owned());
     }
     command.index.aliases.retain(|alias, _| there.aliases.contains_key(alias) && !moving.contains(alias));
-    work.services.cluster.submit(&work.context, Command::StartReplication(Box::new(command))).await.map(drop)
+    work.services.cluster.submit(&work.context, Command::StartReplication(Box::new(command))).await?;
+    Ok(())
 }
 
 /// Returns the aliases that leave a copy, and the names of the deleted indices, which an alias may take. Pure.
@@ -188,7 +189,9 @@ fn moving_aliases(copies: &[Arc<IndexMetadata>], old: &Survey) -> BTreeSet<Strin
     for index in copies {
         let there = old.get(&index.name);
         moving.extend(index.aliases.keys().filter(|alias| there.is_none_or(|there| !there.aliases.contains_key(*alias))).cloned());
-        moving.extend(there.is_none().then(|| index.name.clone()));
+        if there.is_none() {
+            moving.insert(index.name.clone());
+        }
     }
     moving
 }

@@ -50,7 +50,9 @@ pub(super) async fn create(work: &Work<'_>, stream: &str, name: &str) -> Result<
             require_pushed(work, &former).await?;
         }
         let rolled = connection.json(Method::POST, &format!("/{path}/_rollover"), None).await?;
-        if let Some(passed) = rolled["old_index"].as_str().filter(|_| !is_here) {
+        if !is_here
+            && let Some(passed) = rolled["old_index"].as_str()
+        {
             delete_unused(work, passed).await?;
         }
     }

@@ -74,7 +74,8 @@ pub(super) async fn drain_quiet(work: &Work<'_>, marks: &Marks) -> Result<()> {
         }
         Ok(())
     });
-    drained.await.map(drop)
+    drained.await?;
+    Ok(())
 }
 
 /// Drains the indices that have changed since their last drain, each for at most `limit`. Returns what one still waits for.

@@ -134,7 +134,9 @@ async fn settings(state: &ClusterState, connection: &Connection, planned: &Plann
         let is_alike =
             planned.contains(&(cluster_settings::KIND, key.as_str())) || cluster_settings::value_here(state, &key) == Some(value);
         let is_fence = is_fenced && key == name_fence::KEY;
-        names.extend((!is_alike && !is_fence).then_some(key));
+        if !is_alike && !is_fence {
+            names.push(key);
+        }
     }
     Ok(vec![LeftBehind::named("cluster_settings", names, "set those that you need here")])
 }

@@ -126,7 +126,8 @@ fn entering(migration: &Migration, phase: Phase) -> Migration {
 
 async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, migration: Option<Migration>) -> Result<()> {
     let change = ChangeMigration { alias: alias.to_owned(), seen, migration };
-    services.cluster.submit(context, Command::Migration(Box::new(change))).await.map(drop)
+    services.cluster.submit(context, Command::Migration(Box::new(change))).await?;
+    Ok(())
 }
 
 /// Starts the background task.
@@ -385,5 +386,5 @@ pub async fn forget(services: &CcrServices, context: &Context, alias: &str) -> R
 /// Waits until a migration is in a phase that lasts, or the context's time is up.
 pub async fn wait_until_settled(services: &CcrServices, context: &Context, alias: &str) {
     let is_settled = |state: &ClusterState| state.migrations.get(alias).is_none_or(|found| found.phase.is_settled());
-    services.cluster.wait_for(context, |state| is_settled(state).then_some(())).await;
+    services.cluster.wait_until(context, is_settled).await;
 }

@@ -47,7 +47,9 @@ pub(super) fn notes(settings: &Value) -> Vec<Note> {
             "writes arrive only when the old cluster has synced them, so the cut-over flushes it",
         ),
     ] {
-        notes.extend(has(key, value).then(|| Note::new(verdict, format!("setting [{key}]"), reason)));
+        if has(key, value) {
+            notes.push(Note::new(verdict, format!("setting [{key}]"), reason));
+        }
     }
     notes
 }
@@ -71,7 +73,9 @@ pub(super) async fn replace_read_only(work: &Work<'_>, old: &Survey) -> Result<B
     let mut names = BTreeSet::new();
     for (name, noted) in &work.migration.indices {
         let there = counterpart(old, work.migration, name).filter(|there| there.target.settings[BLOCKS_READ_ONLY.key] == "true");
-        names.extend(there.filter(|_| was_read_only(noted)).map(|there| there.name.clone()));
+        if was_read_only(noted) {
+            names.extend(there.map(|there| there.name.clone()));
+        }
     }
     for list in lists(&names) {
         let both = Value::from_iter([(BLOCKS_READ_ONLY.key, Value::Null), (BLOCKS_WRITE.key, Value::from("true"))]);

@@ -42,7 +42,9 @@ fn changes(state: &ClusterState, migration: &Migration) -> BTreeMap<String, Valu
     let since_millis = migration.ledger.cutover_millis.unwrap_or(migration.started_millis);
     for (id, policy) in &state.lifecycle.policies {
         let is_new = policy.definition["last_updated_time"].as_i64().is_some_and(|millis| millis >= since_millis);
-        ids.extend((is_new && selects(&migration.definitions, id)).then_some(id));
+        if is_new && selects(&migration.definitions, id) {
+            ids.insert(id);
+        }
     }
     let mut changes = BTreeMap::new();
     for id in ids {
@@ -130,13 +132,17 @@ pub(super) async fn take_back(work: &mut Work<'_>) -> Result<()> {
 async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<()> {
     let mut path = format!("{API}/policies/{}", encode(id));
     match connection.fetch(&path).await {
-        Ok(_) if policy.is_null() => return connection.json(Method::DELETE, &path, None).await.map(drop),
+        Ok(_) if policy.is_null() => {
+            connection.json(Method::DELETE, &path, None).await?;
+            return Ok(());
+        }
         Ok(found) => path = format!("{path}?if_seq_no={}&if_primary_term={}", found["_seq_no"], found["_primary_term"]),
         Err(error) if error.class() != ErrorClass::NotFound => return Err(error),
         Err(_) if policy.is_null() => return Ok(()),
         Err(_) => {}
     }
-    connection.json(Method::PUT, &path, Some(&Value::from_iter([("policy", policy.clone())]))).await.map(drop)
+    connection.json(Method::PUT, &path, Some(&Value::from_iter([("policy", policy.clone())]))).await?;
+    Ok(())
 }
 
 /// Gives the old indices the policies that the indices here have got or lost. The writes have moved back, so a refusal is only noted,
@@ -152,7 +158,9 @@ pub(super) async fn attach(work: &mut Work<'_>) {
         let is_refused =
             |id: &String| !is_shared(work.migration, id) && work.migration.ledger.refused.contains_key(&format!("{POLICY} [{id}]"));
         let is_due = ours != moved && !ours.is_some_and(is_refused);
-        if let Some(push) = state.pushes.get(&index.uuid).filter(|_| is_due) {
+        if is_due
+            && let Some(push) = state.pushes.get(&index.uuid)
+        {
             wanted.entry(ours.cloned()).or_default().insert(push.target.clone());
         }
     }

@@ -46,7 +46,7 @@ tandem_action::requests! {
         let held = clock::timeout(HOLD_LIMIT, primary.hold_writes()).await.ok_or_else(busy)?;
         let (cluster, waiting) = (services.cluster.clone(), Context::with_timeout(Subject::Node, context.action, HOLD_LIMIT));
         services.tasks.spawn("hold-writes", async move {
-            cluster.wait_for(&waiting, |state| state.index_by_uuid(&uuid).is_none_or(|index| is_blocked(index)).then_some(())).await;
+            cluster.wait_until(&waiting, |state| state.index_by_uuid(&uuid).is_none_or(|index| is_blocked(index))).await;
             drop(held);
         });
         Ok(())
@@ -283,7 +283,9 @@ async fn refuse_stalled(work: &Work<'_>, old: &Survey) -> Result<()> {
         let stalls = state.pushes.get(&index.uuid).is_some_and(|found| push::stops_other_writers(found));
         let there =
             counterpart(old, work.migration, &index.name).filter(|there| there.target.settings[WAIT_FOR_ACTIVE_SHARDS.key] == "all");
-        updates.extend(there.filter(|_| stalls).map(|there| there.lacking(&write_block())));
+        if stalls {
+            updates.extend(there.map(|there| there.lacking(&write_block())));
+        }
     }
     survey::put_settings(&work.connection, updates).await
 }

@@ -163,5 +163,8 @@ async fn make_clone(connection: &Connection, source: &str, clone: &str) -> Resul
 #[tandem_common::boxed]
 async fn count_of(connection: &Connection, path: &str) -> Result<Option<u64>> {
     let counted = connection.fetch(&format!("/{path}/_count")).await?;
-    Ok(counted["count"].as_u64().filter(|_| counted["_shards"]["successful"] == counted["_shards"]["total"]))
+    if counted["_shards"]["successful"] != counted["_shards"]["total"] {
+        return Ok(None);
+    }
+    Ok(counted["count"].as_u64())
 }

@@ -80,7 +80,8 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
     let (copied, total) =
         indices.iter().fold((0, 0), |(copied, total), index| (copied + index.copied_documents, total + index.total_documents));
     let elapsed = Duration::from_millis(u64::try_from(clock::wall_millis() - migration.started_millis).unwrap_or(0));
-    let time_left = time_left(elapsed, copied, total).filter(|_| indices.iter().any(|index| index.state == "copying"));
+    let is_copying = indices.iter().any(|index| index.state == "copying");
+    let time_left = if is_copying { time_left(elapsed, copied, total) } else { None };
     Ok(Status { migration, indices, time_left })
 }
 
@@ -107,8 +108,8 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
                 status.state = if is_copying { "copying" } else { "following" };
                 status.copied_documents = shards.iter().map(|shard| shard.copied_documents).sum();
                 status.total_documents = shards.iter().map(|shard| shard.total_documents.max(shard.copied_documents)).sum();
-                status.write_lag_millis = shards.iter().map(|shard| shard.write_lag_millis).max().filter(|_| !is_copying);
-                status.delete_lag_millis = shards.iter().map(|shard| shard.delete_lag_millis).max().filter(|_| !is_copying);
+                status.write_lag_millis = if is_copying { None } else { shards.iter().map(|shard| shard.write_lag_millis).max() };
+                status.delete_lag_millis = if is_copying { None } else { shards.iter().map(|shard| shard.delete_lag_millis).max() };
                 status.reason = shards.into_iter().find_map(|shard| shard.failure);
             }
             Err(error) => status.reason = Some(error.to_string()),
@@ -120,7 +121,7 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
             Ok((found, shards)) => {
                 status.state = if found.paused.is_some() && !push::has_not_begun(&found) { "paused" } else { "pushing" };
                 status.pending_operations = Some(shards.iter().map(|shard| shard.pending).sum());
-                let paused = found.paused.clone().filter(|_| status.state == "paused");
+                let paused = if status.state == "paused" { found.paused.clone() } else { None };
                 let is_open = !push::stops_other_writers(&found);
                 let open = is_open.then(|| "the old index takes deletes and updates; take the write rights of its clients away".to_owned());
                 status.reason = paused.or_else(|| shards.into_iter().find_map(|shard| shard.failure)).or(open);

@@ -17,7 +17,9 @@ const ADVICE: &str = "start again with patterns that select that index, or move 
 pub(super) fn note(migration: &mut Migration, copies: &[Arc<IndexMetadata>], old: &Survey) {
     for index in copies {
         migration.ledger.aliases.extend(index.aliases.keys().cloned());
-        migration.ledger.aliases.extend((!old.contains_key(&index.name)).then(|| index.name.clone()));
+        if !old.contains_key(&index.name) {
+            migration.ledger.aliases.insert(index.name.clone());
+        }
     }
 }
 
@@ -27,7 +29,9 @@ pub(super) async fn find(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String
     let (mut kept, mut written) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
     for (alias, found) in work.migration.indices.keys().filter_map(|name| old.get(name)).flat_map(|there| &there.aliases) {
         kept.insert(alias.clone());
-        written.extend((found.is_write_index == Some(true)).then(|| alias.clone()));
+        if found.is_write_index == Some(true) {
+            written.insert(alias.clone());
+        }
     }
     work.migration.ledger.aliases.extend(kept.iter().cloned());
     let left: BTreeSet<String> = work.migration.ledger.aliases.difference(&kept).cloned().collect();
@@ -67,7 +71,7 @@ async fn left_behind(work: &Work<'_>, old: &Survey, left: &BTreeSet<String>) -> 
     let (state, mut problems) = (work.services.cluster.state(), Vec::new());
     for there in &found {
         // An earlier wave has moved it.
-        let moved = state.indices.get(&there.name).filter(|_| there.target.is_blocked());
+        let moved = if there.target.is_blocked() { state.indices.get(&there.name) } else { None };
         let names = there.aliases.keys().chain([&there.name]).chain(&there.target.stream);
         for name in names.filter(|name| left.contains(*name) && moved.is_none_or(|index| !index.aliases.contains_key(*name))) {
             problems.push(format!("[{name}] now leads to [{}], which stays in the old cluster; {ADVICE}; {skip}", there.name));

@@ -34,7 +34,9 @@ fn holders(state: &ClusterState, migration: &Migration) -> Vec<Holder> {
             } else {
                 migration.ledger.aliases.contains(alias) || migration.indices.contains_key(alias)
             };
-            holders.extend(has_strayed.then(|| (alias.clone(), index.name.clone(), found.is_write_index)));
+            if has_strayed {
+                holders.push((alias.clone(), index.name.clone(), found.is_write_index));
+            }
         }
     }
     holders

@@ -96,7 +96,10 @@ pub(super) async fn of(services: &CcrServices, connection: &Connection, patterns
 /// Returns the old side of one of the migration's indices, unless that is gone or another index has taken its name. Pure.
 pub(super) fn counterpart<'a>(old: &'a Survey, migration: &Migration, name: &str) -> Option<&'a OldIndex> {
     let is_same = |there: &&OldIndex| migration.ledger.old_uuids.get(name).is_none_or(|uuid| *uuid == there.target.uuid);
-    old.get(name).filter(|_| migration.indices.contains_key(name)).filter(is_same)
+    if !migration.indices.contains_key(name) {
+        return None;
+    }
+    old.get(name).filter(is_same)
 }
 
 /// Returns the names of the old sides of all the migration's indices. Pure.

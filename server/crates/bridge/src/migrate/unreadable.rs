@@ -34,7 +34,9 @@ pub(super) async fn retire_copies(services: &CcrServices, context: &Context, ali
     for Item { kind, name, notes, .. } in &plan.items {
         let is_unreadable = *kind == Item::INDEX && notes.iter().any(|note| note.subject == SUBJECT);
         let is_copy = is_followed(&state, alias, name) && state.group_of_follower(name).is_none();
-        if let Some(index) = state.indices.get(name).filter(|_| is_unreadable && is_copy) {
+        if is_unreadable && is_copy
+            && let Some(index) = state.indices.get(name)
+        {
             plan.warnings.push(format!("[{name}] stays in the old cluster, and its copy is kept as a retired index."));
             dropped.insert(index.uuid.clone(), Some(RetiredReason::LeftBehind));
         }
@@ -53,8 +55,8 @@ pub(super) fn open_writers(old: &Survey, moves: impl Fn(&str) -> bool) -> Vec<St
         let is_newest = split_backing_name(name).is_some_and(|(stream, generation)| {
             old.keys().filter_map(|other| split_backing_name(other)).all(|other| other.0 != stream || other.1 <= generation)
         });
-        let stream =
-            there.target.stream.as_ref().filter(|_| is_newest && moving.iter().any(|one| one.target.stream == there.target.stream));
+        let is_stream_moving = moving.iter().any(|one| one.target.stream == there.target.stream);
+        let stream = if is_newest && is_stream_moving { there.target.stream.as_ref() } else { None };
         problems.extend(aliases.chain(stream).map(|written| {
             format!(
                 "[{}] stays in the old cluster, and would go on taking the writes to [{written}]; roll that over there, or block the \

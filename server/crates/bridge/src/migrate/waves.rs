@@ -76,7 +76,9 @@ pub(super) fn exclude_moved(state: &ClusterState, last: &Migration, patterns: &m
     let mut own = BTreeSet::new();
     for (name, index) in &state.indices {
         let is_copy = state.replications.contains_key(name) || (last.phase != Phase::Finished && last.has(index));
-        own.extend((!is_copy).then(|| split_backing_name(name).map_or(name.as_str(), |(stream, _)| stream)));
+        if !is_copy {
+            own.insert(split_backing_name(name).map_or(name.as_str(), |(stream, _)| stream));
+        }
     }
     let mut added = exclusions(&finished(last), patterns, &own);
     added.retain(|one| !patterns.contains(one));

@@ -147,7 +147,7 @@ pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bo
     let mut held: BTreeSet<String> = waiting.iter().flat_map(|index| index.aliases.keys().cloned()).collect();
     held.retain(|alias| indices.iter().all(|index| !index.aliases.contains_key(alias)));
     for index in indices {
-        let there = counterpart(old, work.migration, &index.name).filter(|_| work.migration.has(&index));
+        let there = if work.migration.has(&index) { counterpart(old, work.migration, &index.name) } else { None };
         let gains = index.aliases.keys().any(|alias| there.is_none_or(|there| !there.aliases.contains_key(alias)));
         if gains && (there.is_none() || is_being_filled(work, &index).await?) {
             return Ok(false);
@@ -273,7 +273,9 @@ pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
         if there.target.is_blocked() || is_open {
             updates.push(there.lacking(&found.settings));
         }
-        blocked.extend((there.target.is_blocked() || there.is_closed()).then(|| index.name.clone()));
+        if there.target.is_blocked() || there.is_closed() {
+            blocked.push(index.name.clone());
+        }
     }
     survey::put_settings(&work.connection, updates).await?;
     closed::open_counterparts(work, old, &blocked).await?;
@@ -288,7 +290,8 @@ pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
 #[tandem_common::boxed]
 pub(super) async fn remove_pushes(work: &Work<'_>) -> Result<()> {
     let names: Vec<String> = present(&work.services.cluster.state(), work.migration).iter().map(|index| index.name.clone()).collect();
-    for_each(names, |name| async move { push::remove(work.services, &work.context, &name).await }).await.map(drop)
+    for_each(names, |name| async move { push::remove(work.services, &work.context, &name).await }).await?;
+    Ok(())
 }
 
 /// Leaves the writes to the old cluster, whose record says that the fence is lifted. No index there is known to have all documents.
@@ -298,7 +301,9 @@ pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
     let mut names = Vec::new();
     for index in selected(&work.services.cluster.state(), work.migration) {
         work.migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
-        names.extend((!blocks::is_blocked(&index)).then(|| index.name.clone()));
+        if !blocks::is_blocked(&index) {
+            names.push(index.name.clone());
+        }
     }
     if !names.is_empty() {
         blocks::put(work, &names).await?;

@@ -139,7 +139,10 @@ impl Batch {
         if self.last.get(&change.id) != Some(&change.seq_no) {
             return Ok(true);
         }
-        let index = item["error"]["index"].as_str().filter(|_| push.target_stream.is_some()).unwrap_or(&push.target);
+        let index = match item["error"]["index"].as_str() {
+            Some(backing_index) if push.target_stream.is_some() => backing_index,
+            _ => push.target.as_str(),
+        };
         let Some(document) = read(connection, push, index, change).await? else { return Ok(change.source.is_none()) };
         if let Some(highest) = highest {
             return Ok(document["_version"].as_i64().is_some_and(|current| current <= highest));

@@ -143,7 +143,8 @@ fn update_for(target: &Target, mut update: Value) -> Value {
 #[tandem_common::boxed]
 async fn put(connection: &Connection, push: &Push, name: &str, update: &Value) -> Result<()> {
     let of_type = push.target_type.as_ref().map(|name| format!("/{}", encode(name))).unwrap_or_default();
-    connection.json(Method::PUT, &format!("/{}/_mapping{of_type}", encode(name)), Some(update)).await.map(drop)
+    connection.json(Method::PUT, &format!("/{}/_mapping{of_type}", encode(name)), Some(update)).await?;
+    Ok(())
 }
 
 /// Returns the `properties` or `fields` that add to `there` what only `here` has. It recurses as deep as a mapping may be. Pure.
@@ -200,7 +201,8 @@ fn changed(here: &Value, copied: &Value, there: &Value) -> Map<String, Value> {
 #[tandem_common::boxed]
 pub(crate) async fn send_new_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
     let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
-    put_fields(connection, push, &here, &target).await.map(drop)
+    put_fields(connection, push, &here, &target).await?;
+    Ok(())
 }
 
 #[cfg(test)]

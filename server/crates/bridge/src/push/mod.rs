@@ -114,7 +114,8 @@ fn push_of(state: &ClusterState, index: &str) -> Result<(Arc<IndexMetadata>, Arc
 
 async fn change(services: &CcrServices, context: &Context, uuid: &IndexUuid, seen: Option<u64>, push: Option<Push>) -> Result<()> {
     let push = push.map(|push| Push { epoch: rng::next_u64(), ..push });
-    services.cluster.submit(context, Command::Push(Box::new(ChangePush { uuid: uuid.clone(), seen, push }))).await.map(drop)
+    services.cluster.submit(context, Command::Push(Box::new(ChangePush { uuid: uuid.clone(), seen, push }))).await?;
+    Ok(())
 }
 
 /// Starts to push an index. A target that does not exist is created.

@@ -39,7 +39,8 @@ pub(super) async fn lower(services: &CcrServices, context: &Context, uuid: &Inde
     let Some(mut push) = state.pushes.get(uuid).filter(|push| is_higher(push)).map(|push| Push::clone(push)) else { return Ok(()) };
     push.offsets[number as usize] = offset;
     let lowered = ChangePush { uuid: uuid.clone(), seen: Some(epoch), push: Some(push) };
-    services.cluster.submit(context, Command::Push(Box::new(lowered))).await.map(drop)
+    services.cluster.submit(context, Command::Push(Box::new(lowered))).await?;
+    Ok(())
 }
 
 /// Pauses the push of an index if one of the `shards`, each as the arguments of `check`, shows such a write. Returns whether it is
@@ -48,7 +49,10 @@ pub(super) async fn lower(services: &CcrServices, context: &Context, uuid: &Inde
 pub(crate) async fn pause_if_any(services: &CcrServices, context: &Context, name: &str, shards: &[(u32, i64, i64)]) -> Result<bool> {
     let (index, push) = push_of(&services.cluster.state(), name)?;
     let refusal = shards.iter().find_map(|&(number, there, here)| check(&push, number, there, here).err());
-    let Some(error) = refusal.filter(|_| found(&push).is_none()) else { return Ok(found(&push).is_some()) };
+    if found(&push).is_some() {
+        return Ok(true);
+    }
+    let Some(error) = refusal else { return Ok(false) };
     let paused = Push { paused: Some(error.to_string()), ..Push::clone(&push) };
     change(services, context, &index.uuid, Some(push.epoch), Some(paused)).await.map(|()| true)
 }

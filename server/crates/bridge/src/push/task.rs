@@ -185,7 +185,8 @@ impl Task {
         let mut push = Push::clone(present);
         push.raise_snapshot_documents(*number as usize, self.snapshot_documents);
         let counted = ChangePush { uuid: uuid.clone(), seen: Some(push.epoch), push: Some(push) };
-        self.services.cluster.submit(&Context::background(ACTION), Command::Push(Box::new(counted))).await.map(drop)
+        self.services.cluster.submit(&Context::background(ACTION), Command::Push(Box::new(counted))).await?;
+        Ok(())
     }
 
     /// Fails if the address has been turned to another cluster. What that has settled is sent again.
@@ -212,7 +213,10 @@ impl Task {
         let Some(&there) = there.get(&number) else { return Ok(()) };
         other_writers::check(push, number, there, sent_max.max(from.next - 1))?;
         // An operation that has used no number of the target, as one that a snapshot leaves out, would hide a write of another client.
-        let Some(offset) = push.offsets.get_mut(number as usize).filter(|_| from.snapshot.is_none()) else { return Ok(()) };
+        if from.snapshot.is_some() {
+            return Ok(());
+        }
+        let Some(offset) = push.offsets.get_mut(number as usize) else { return Ok(()) };
         *offset = (there + 1 - from.next).min(*offset);
         let offset = *offset;
         other_writers::lower(&self.services, &Context::background(ACTION), &self.key.0, push.epoch, number, offset).await

@@ -57,7 +57,7 @@ pub(super) fn translate(_: ServerVersion, index: &mut Translated) {
         }
         let subject = format!("setting [{key}]");
         let dropped = DROPPED.iter().find(|(start, _)| key.starts_with(start)).map(|(_, reason)| *reason);
-        let Some(definition) = definition.filter(|_| dropped.is_none()) else {
+        let (Some(definition), None) = (definition, dropped) else {
             index.settings.shift_remove(key);
             index.note(Verdict::WithoutEffect, subject, dropped.unwrap_or("there is no such setting"));
             continue;

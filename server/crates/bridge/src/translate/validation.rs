@@ -15,7 +15,10 @@ pub(super) const WHOLE: &str = "mappings";
 pub(super) fn check_mappings(index: &mut Translated, mut inherited: Settings) {
     inherited.apply(&index.flat_settings());
     let rules = MappingRules::from_settings(&inherited);
-    check_pieces(index, |mappings| Mapping::parse(mappings, &rules).map(drop));
+    check_pieces(index, |mappings| {
+        Mapping::parse(mappings, &rules)?;
+        Ok(())
+    });
 }
 
 /// Notes each option and each field of the mappings that fails `check` alone. If none does, the whole is noted.

@@ -90,7 +90,7 @@ fn identities<'a>(hits: &'a [Value], request: &Value) -> HashSet<Identity<'a>> {
 fn identity<'a>(hit: &'a Value, request: &Value) -> Identity<'a> {
     budget::tick();
     let group = request["collapse"]["field"].as_str().and_then(|field| hit["fields"].get(field));
-    let text = hit.get("text").filter(|_| request["skip_duplicates"] == true);
+    let text = if request["skip_duplicates"] == true { hit.get("text") } else { None };
     group.or(text).map_or_else(|| document(hit), |group| [group; 3])
 }
 

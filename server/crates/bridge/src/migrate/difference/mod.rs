@@ -76,7 +76,10 @@ fn of_members(path: &str, old: &Value, new: &Value, part: Part<'_>) -> Option<St
 /// Whether both are numbers, one of them written with a fraction, that differ by at most the share `tolerance`. Whole ones must be equal.
 fn is_close(old: &Value, new: &Value, tolerance: f64) -> bool {
     let is_whole = |number: f64| number.fract() == 0.0 && number.abs() < WHOLE_MAX;
-    let numbers = old.as_f64().zip(new.as_f64()).filter(|_| old.is_f64() || new.is_f64());
+    if !old.is_f64() && !new.is_f64() {
+        return false;
+    }
+    let numbers = old.as_f64().zip(new.as_f64());
     numbers.is_some_and(|(old, new)| (old - new).abs() <= if is_whole(old) && is_whole(new) { 0.0 } else { tolerance * old.abs() })
 }
 

@@ -158,7 +158,9 @@ impl<'a> Part<'a> {
 
     fn in_aggregation(self, key: &str, old: &Value, new: &Value) -> Self {
         let inner = ["aggs", "aggregations"].into_iter().find_map(|name| self.request[name].get(key));
-        if let Some(request) = inner.filter(|_| old[key].is_object()) {
+        if let Some(request) = inner
+            && old[key].is_object()
+        {
             return Self { request, ..self };
         }
         if let ("hits", Some(request)) = (key, self.request.get("top_hits")) {
