@@ -35,6 +35,7 @@ pub(crate) fn routes() -> Vec<Route> {
 async fn verify_index(app: App, call: Call) -> Result<Json<ResultOrTaskJson<VerifiedJson>>> {
     let index = call.value("index").to_owned();
     verify::check_verifiable(&app.services.cluster.state(), &call.context, &index)?;
+
     run(&app, &call, format!("verify index [{index}]"), move |services, context, options| async move {
         Ok(VerifiedJson::of(&index, &verify::verify_index(&services, &context, &index, &options).await?))
     })
@@ -44,6 +45,7 @@ async fn verify_index(app: App, call: Call) -> Result<Json<ResultOrTaskJson<Veri
 async fn verify_group(app: App, call: Call) -> Result<Json<ResultOrTaskJson<GroupVerifiedJson>>> {
     let name = call.value("name").to_owned();
     let members = group::verifiable_members(&app.services, &call.context, &name)?;
+
     run(&app, &call, format!("verify group [{name}]"), move |services, context, options| async move {
         Ok(GroupVerifiedJson::of(&name, &verify::verify_indices(&services, &context, &members, &options).await))
     })
