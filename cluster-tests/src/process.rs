@@ -3,6 +3,8 @@
 use crate::client::{Client, Request};
 use crate::disk::{CONDITION_VARIABLE, DATA_VARIABLE, SmallDisk};
 use crate::emulation::stretched;
+use procfs_core::FromRead as _;
+use procfs_core::process::{Io, Stat};
 use serde_json::Value;
 use std::fs::File;
 use std::net::TcpListener;
@@ -302,8 +304,8 @@ impl TestNode {
         // The other threads run on until the one that takes the signal is scheduled.
         let stat = format!("/proc/{}/stat", self.process_id().expect("the node runs"));
         eventually(START_LIMIT, &format!("the node {} is suspended", self.name), || {
-            let stat = std::fs::read_to_string(&stat).expect("the process has not been reaped");
-            stat.rsplit(')').next().unwrap_or_default().trim_start().starts_with(['T', 'Z'])
+            let stat = Stat::from_file(&stat).expect("the process has not been reaped");
+            matches!(stat.state, 'T' | 'Z')
         });
     }
 
@@ -388,8 +390,8 @@ impl TestNode {
     /// # Panics
     /// When the node is not running.
     pub fn bytes_read(&self) -> u64 {
-        let counters = std::fs::read_to_string(format!("/proc/{}/io", self.process_id().expect("the node runs"))).expect("its counters");
-        counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok()).expect("a counter of reads")
+        let path = format!("/proc/{}/io", self.process_id().expect("the node runs"));
+        Io::from_file(path).expect("its counters").rchar
     }
 
     /// Sets the condition of the node's disk, which lasts through restarts.
@@ -518,9 +520,8 @@ impl Drop for TestNode {
 /// Returns the CPU time that a process has used.
 pub(crate) fn cpu_time_of(process_id: u32) -> std::io::Result<Duration> {
     const CLOCK_TICK: Duration = Duration::from_millis(10);
-    let stat = std::fs::read_to_string(format!("/proc/{process_id}/stat"))?;
-    let user_and_system = stat.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(2);
-    Ok(CLOCK_TICK * user_and_system.map(|ticks| ticks.parse::<u32>().expect("a count of ticks")).sum::<u32>())
+    let stat = Stat::from_file(format!("/proc/{process_id}/stat")).map_err(std::io::Error::other)?;
+    Ok(CLOCK_TICK * u32::try_from(stat.utime + stat.stime).unwrap_or(u32::MAX))
 }
 
 /// Returns an unused port below the ephemeral range, so that no outgoing connection takes it while its node is down.

@@ -1,5 +1,7 @@
 //! Requests beyond the indexing pressure limit are refused at once, and acknowledged writes are kept.
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Status;
 use crate::NODE;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -57,9 +59,8 @@ impl HalfSent {
 
 /// Returns the resident memory of the process.
 fn resident_bytes(node: &TestNode) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", node.process_id().unwrap())).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
-    line.trim().trim_end_matches(" kB").trim().parse::<u64>().unwrap() << 10
+    let status = Status::from_file(format!("/proc/{}/status", node.process_id().unwrap())).unwrap();
+    status.vmhwm.unwrap() << 10
 }
 
 /// The ids of a bulk that were acknowledged.

@@ -1,5 +1,7 @@
 //! The threads of a node are bounded, however many shards it has.
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Status;
 use crate::NODE;
 use serde_json::json;
 use std::time::Duration;
@@ -8,8 +10,7 @@ use tandem_cluster_tests::process::TestNode;
 const SHARDS: usize = 100;
 
 fn threads(process: u32) -> usize {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap();
-    status.lines().find_map(|line| line.strip_prefix("Threads:")).unwrap().trim().parse().unwrap()
+    Status::from_file(format!("/proc/{process}/status")).unwrap().threads as usize
 }
 
 fn work_on_every_shard(node: &TestNode) {

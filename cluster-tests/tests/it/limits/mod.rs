@@ -7,6 +7,8 @@ mod multiplying;
 mod samples;
 mod stopping;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Status;
 use serde_json::Value;
 use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::TestNode;
@@ -18,12 +20,9 @@ fn proc_file(node: &TestNode, name: &str) -> String {
 
 /// Returns the most resident memory that the node has had, without the pages of files.
 fn peak_bytes(node: &TestNode) -> u64 {
-    let status = proc_file(node, "status");
-    let bytes = |key: &str| {
-        let line = status.lines().find_map(|line| line.strip_prefix(key)).unwrap_or_else(|| panic!("the node has ended\n{}", node.log()));
-        line.trim().trim_end_matches(" kB").trim().parse::<u64>().unwrap() << 10
-    };
-    bytes("VmHWM:").saturating_sub(bytes("RssFile:"))
+    let status = Status::from_read(proc_file(node, "status").as_bytes()).unwrap();
+    let peak_kilobytes = status.vmhwm.unwrap_or_else(|| panic!("the node has ended\n{}", node.log()));
+    peak_kilobytes.saturating_sub(status.rssfile.unwrap()) << 10
 }
 
 /// Lets [`peak_bytes`] begin anew, from what the node has now.

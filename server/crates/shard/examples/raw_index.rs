@@ -26,14 +26,8 @@ const WRITER_BYTES: usize = 512 << 20;
 /// Documents per batch passed to the writer, the same as in a shard.
 const HANDED_OVER: usize = 64;
 
-/// Clock ticks per second, as `/proc` counts processor time on Linux.
-const TICKS_PER_SECOND: f64 = 100.0;
-
-fn cpu_seconds() -> Result<f64, Box<dyn std::error::Error>> {
-    let stat = std::fs::read_to_string("/proc/self/stat")?;
-    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-    let ticks = |at: usize| fields.get(at).and_then(|text| text.parse::<f64>().ok()).unwrap_or(0.0);
-    Ok((ticks(11) + ticks(12)) / TICKS_PER_SECOND)
+fn cpu_seconds() -> f64 {
+    tandem_common::env::machine::Machine::default().stats().process_cpu_millis as f64 / 1000.0
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -58,7 +52,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).memory_budget_per_thread(WRITER_BYTES).build();
     let mut writer: IndexWriter<IndexDocument> = index.writer_with_options(options)?;
 
-    let (began, cpu_before) = (Instant::now(), cpu_seconds()?);
+    let (began, cpu_before) = (Instant::now(), cpu_seconds());
     let mut committed = Instant::now();
     let mut queued = Vec::new();
     for (number, line) in (0i64..).zip(&lines) {
@@ -79,7 +73,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     writer.run(queued)?;
     writer.commit()?;
     writer.wait_merging_threads()?;
-    let cpu = cpu_seconds()? - cpu_before;
+    let cpu = cpu_seconds() - cpu_before;
     let documents = lines.len();
     #[allow(clippy::cast_precision_loss, reason = "for people")]
     let per_cpu_second = documents as f64 / cpu;

@@ -1,8 +1,10 @@
 //! The file system and the block device under the data directory, as the kernel describes them.
 
+use procfs_core::DiskStat;
+use procfs_core::process::MountInfo;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
-use tandem_common::env::fs;
+use tandem_common::env::{fs, mounts};
 
 /// A mounted file system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,38 +50,28 @@ pub(super) fn kernel_text(path: &str) -> String {
 
 /// Returns the volume that holds `path`. Blocking.
 pub(super) fn of(path: &Path) -> Option<Volume> {
-    find(&path.canonicalize().ok()?, &kernel_text("/proc/self/mountinfo"), &kernel_text("/proc/diskstats"))
+    find(&path.canonicalize().ok()?, &mounts::list(), &kernel_text("/proc/diskstats"))
 }
 
-fn find(path: &Path, mountinfo: &str, diskstats: &str) -> Option<Volume> {
-    let mounts = mountinfo.lines().filter_map(|line| {
-        let (place, file_system) = line.split_once(" - ")?;
-        let mut place = place.split(' ');
-        Some((place.nth(2)?, place.nth(1)?.replace("\\040", " "), file_system))
-    });
-    let (number, point, file_system) = mounts.filter(|(_, point, _)| path.starts_with(point)).max_by_key(|(_, point, _)| point.len())?;
-    let mut words = file_system.split(' ');
-    let (kind, source) = (words.next()?.to_owned(), words.next()?);
-    Some(Volume { mount: format!("{point} ({source})"), kind, device: diskstats.lines().find_map(|line| device(line, number)) })
+fn find(path: &Path, mounts: &[MountInfo], diskstats: &str) -> Option<Volume> {
+    let holding = mounts.iter().filter(|mount| path.starts_with(&mount.mount_point));
+    let mount = holding.max_by_key(|mount| mount.mount_point.as_os_str().len())?;
+    let source = mount.mount_source.as_deref().unwrap_or("none");
+
+    let mut disks = diskstats.lines().filter_map(|line| DiskStat::from_line(line).ok());
+    let disk = disks.find(|disk| mount.majmin == format!("{}:{}", disk.major, disk.minor));
+    Some(Volume { mount: format!("{} ({source})", mount.mount_point.display()), kind: mount.fs_type.clone(), device: disk.map(device_stats) })
 }
 
-/// Parses a line of `/proc/diskstats`, if it describes the device `major:minor`.
-fn device(line: &str, wanted: &str) -> Option<DeviceStats> {
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let [major, minor, name, counters @ ..] = words.as_slice() else { return None };
-    if wanted.split_once(':')? != (major, minor) {
-        return None;
-    }
-    let counter = |at: usize| counters.get(at)?.parse::<u64>().ok();
+fn device_stats(disk: DiskStat) -> DeviceStats {
     // The kernel counts sectors of 512 bytes, regardless of the device's sector size.
-    let transfers = |at| Some(Transfers { operations: counter(at)?, kilobytes: counter(at + 2)? / 2, millis: counter(at + 3)? });
-    Some(DeviceStats {
-        name: (*name).to_owned(),
-        read: transfers(0)?,
-        write: transfers(4)?,
-        busy_millis: counter(9)?,
-        queue_millis: counter(10)?,
-    })
+    DeviceStats {
+        name: disk.name,
+        read: Transfers { operations: disk.reads, kilobytes: disk.sectors_read / 2, millis: disk.time_reading },
+        write: Transfers { operations: disk.writes, kilobytes: disk.sectors_written / 2, millis: disk.time_writing },
+        busy_millis: disk.time_in_progress,
+        queue_millis: disk.weighted_time_in_progress,
+    }
 }
 
 #[cfg(test)]
@@ -89,6 +81,7 @@ mod tests {
     #[test]
     fn the_deepest_mount_holds_a_path() {
         let mounts = "1 0 0:30 / / rw - overlay overlay rw\n2 1 8:17 / /my\\040data rw shared:1 - ext4 /dev/sdb1 rw";
+        let mounts = &mounts::parse(mounts);
         let disks = "8 1 sda1 0 0 0 0 0 0 0 0 0 0 0\n8 17 sdb1 1 2 30 4 5 6 70 8 9 10 11";
         let volume = find(Path::new("/my data/n"), mounts, disks).unwrap();
         assert_eq!((&*volume.mount, &*volume.kind), ("/my data (/dev/sdb1)", "ext4"));

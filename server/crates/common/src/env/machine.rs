@@ -2,6 +2,8 @@
 
 use crate::log;
 use parking_lot::Mutex;
+use procfs_core::process::{Schedstat, Stat, Status};
+use procfs_core::{CpuTime, ExplicitSystemInfo, FromRead as _, FromReadSI, KernelStats, LoadAverage, Meminfo};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
@@ -102,30 +104,38 @@ impl Machine {
 
     /// Returns the current statistics. Reads a few files in `/proc`, which never block on disk I/O.
     pub fn stats(&self) -> MachineStats {
-        let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-        let (meminfo, status, stat) = (text("/proc/meminfo"), text("/proc/self/status"), text("/proc/self/stat"));
-        let process_ticks = ticks_of_process(&stat);
-        let (cpu_percent, process_cpu_percent) = self.cpu_percentages(&text("/proc/stat"), process_ticks);
-        MachineStats {
-            cpu_percent,
-            process_cpu_percent,
-            process_cpu_millis: process_ticks * 1000 / TICKS_PER_SECOND,
-            load_average: load_of(&text("/proc/loadavg")),
-            memory_total: kilobytes(&meminfo, "MemTotal:"),
-            memory_available: kilobytes(&meminfo, "MemAvailable:"),
-            swap_total: kilobytes(&meminfo, "SwapTotal:"),
-            swap_free: kilobytes(&meminfo, "SwapFree:"),
-            resident: kilobytes(&status, "VmRSS:"),
-            virtual_size: kilobytes(&status, "VmSize:"),
-            threads: number(&status, "Threads:"),
+        let mut stats = MachineStats {
             open_files: open_files() as u64,
-            open_files_max: open_files_max(&text("/proc/self/limits")),
+            open_files_max: rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(0),
             memory_maps: MemoryMaps::of_process(),
+            ..MachineStats::default()
+        };
+
+        let process_ticks = Stat::from_file("/proc/self/stat").map_or(0, |stat| stat.utime + stat.stime);
+        let (busy_ticks, all_ticks) = machine_ticks().unwrap_or_default();
+        stats.process_cpu_millis = process_ticks * 1000 / TICKS_PER_SECOND;
+        (stats.cpu_percent, stats.process_cpu_percent) = self.cpu_percentages(busy_ticks, all_ticks, process_ticks);
+
+        if let Ok(load) = LoadAverage::from_file("/proc/loadavg") {
+            // The kernel writes two decimals, and widening an `f32` would add more.
+            stats.load_average = [load.one, load.five, load.fifteen].map(|load| (f64::from(load) * 100.0).round() / 100.0);
         }
+        if let Ok(memory) = Meminfo::from_file("/proc/meminfo") {
+            stats.memory_total = memory.mem_total;
+            stats.memory_available = memory.mem_available.unwrap_or(0);
+            stats.swap_total = memory.swap_total;
+            stats.swap_free = memory.swap_free;
+        }
+        if let Ok(status) = Status::from_file("/proc/self/status") {
+            stats.resident = status.vmrss.unwrap_or(0).saturating_mul(1024);
+            stats.virtual_size = status.vmsize.unwrap_or(0).saturating_mul(1024);
+            stats.threads = status.threads;
+        }
+        stats
     }
 
-    fn cpu_percentages(&self, stat: &str, process: u64) -> (u32, u32) {
-        let (busy, all) = ticks_of_machine(stat);
+    /// Returns the CPU usage of the machine and of this process, given their ticks so far.
+    fn cpu_percentages(&self, busy: u64, all: u64, process: u64) -> (u32, u32) {
         let mut last = self.last.lock();
         let elapsed = all.saturating_sub(last.all);
         if elapsed > 0 && (last.all == 0 || last.at.elapsed() >= CPU_WINDOW) {
@@ -157,53 +167,34 @@ pub fn open_files() -> usize {
     std::fs::read_dir("/proc/self/fd").map_or(0, Iterator::count)
 }
 
-/// The number after a label, in the text of `/proc/self/status` or `/proc/meminfo`.
-fn number(text: &str, label: &str) -> u64 {
-    let line = text.lines().find_map(|line| line.strip_prefix(label));
-    line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or(0)
-}
-
-fn kilobytes(text: &str, label: &str) -> u64 {
-    number(text, label).saturating_mul(1024)
-}
-
 /// Returns the threads of this process by id, each with its name and CPU time. Reads one file in `/proc` per thread. The result is empty if
 /// those files do not exist.
 pub fn threads() -> BTreeMap<u64, (String, Duration)> {
     let of = |entry: std::io::Result<std::fs::DirEntry>| {
         let folder = entry.ok()?.path();
-        let text = |name: &str| std::fs::read_to_string(folder.join(name)).ok();
-        let nanos = text("schedstat")?.split_whitespace().next()?.parse().ok()?;
-        Some((folder.file_name()?.to_str()?.parse().ok()?, (text("comm")?.trim_end().to_owned(), Duration::from_nanos(nanos))))
+        let id = folder.file_name()?.to_str()?.parse().ok()?;
+        let name = std::fs::read_to_string(folder.join("comm")).ok()?;
+        let schedstat = Schedstat::from_file(folder.join("schedstat")).ok()?;
+        Some((id, (name.trim_end().to_owned(), Duration::from_nanos(schedstat.sum_exec_runtime))))
     };
     std::fs::read_dir("/proc/self/task").into_iter().flatten().filter_map(of).collect()
 }
 
-/// Returns the busy and the total ticks of all CPUs, from the first line of `/proc/stat`: user, nice, system, idle, iowait, ….
-fn ticks_of_machine(text: &str) -> (u64, u64) {
-    let line = text.lines().next().unwrap_or_default();
+/// Returns the busy and the total ticks of all CPUs.
+fn machine_ticks() -> Option<(u64, u64)> {
+    // The parser asks for all of these, but only keeps the ticks per second.
+    let system = ExplicitSystemInfo {
+        boot_time_secs: 0,
+        ticks_per_second: TICKS_PER_SECOND,
+        page_size: 0,
+        is_little_endian: cfg!(target_endian = "little"),
+    };
+    let kernel = <KernelStats as FromReadSI>::from_file("/proc/stat", &system).ok()?;
+    let CpuTime { user, nice, system, idle, iowait, irq, softirq, steal, .. } = kernel.total;
+
     // Guest time is already included in user time.
-    let ticks: Vec<u64> = line.split_whitespace().skip(1).take(8).filter_map(|word| word.parse().ok()).collect();
-    let all: u64 = ticks.iter().sum();
-    let idle: u64 = ticks.iter().skip(3).take(2).sum();
-    (all.saturating_sub(idle), all)
-}
-
-/// Returns the user and system ticks of this process, from `/proc/self/stat`. The process name before them may contain spaces.
-fn ticks_of_process(text: &str) -> u64 {
-    let rest = text.rsplit_once(')').map_or("", |(_, rest)| rest);
-    rest.split_whitespace().skip(11).take(2).filter_map(|word| word.parse::<u64>().ok()).sum()
-}
-
-fn load_of(text: &str) -> [f64; 3] {
-    let mut words = text.split_whitespace().map(|word| word.parse().unwrap_or(0.0));
-    let mut next = || words.next().unwrap_or(0.0);
-    [next(), next(), next()]
-}
-
-fn open_files_max(limits: &str) -> u64 {
-    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
-    line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or(0)
+    let busy = user + nice + system + irq.unwrap_or(0) + softirq.unwrap_or(0) + steal.unwrap_or(0);
+    Some((busy, busy + idle + iowait.unwrap_or(0)))
 }
 
 #[cfg(test)]
@@ -211,30 +202,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn proc_files_are_parsed() {
-        assert_eq!(ticks_of_machine("cpu  10 1 5 80 4 0 0 0 7 0\ncpu0 1 1 1 1"), (16, 100));
-        assert_eq!(ticks_of_process("42 (a b) c) S 1 1 1 0 -1 4 5 6 7 8 30 12 0 0 20"), 42);
-        assert_eq!(load_of("0.50 1.25 2 1/100 7"), [0.5, 1.25, 2.0]);
-        assert_eq!(kilobytes("VmSize:\t   8 kB\nVmRSS:\t   4 kB\n", "VmRSS:"), 4096);
-        assert_eq!(open_files_max("Max open files            1024   4096   files\n"), 1024);
-        assert_eq!(open_files_max("Max open files            unlimited unlimited files\n"), 0);
-        assert_eq!((ticks_of_machine(""), ticks_of_process(""), load_of("")), ((0, 0), 0, [0.0; 3]));
-    }
-
-    #[test]
     fn this_process_has_statistics() {
         let machine = Machine::default();
         let stats = machine.stats();
         assert!(stats.resident > 0 && stats.memory_total > stats.resident && stats.threads > 0 && stats.open_files > 0);
         assert!(stats.cpu_percent <= 100 && stats.process_cpu_percent <= 100);
+        assert!(stats.open_files_max >= stats.open_files && stats.virtual_size > stats.resident);
+        assert!(machine_ticks().is_some_and(|(busy, all)| busy <= all));
         assert!(threads().values().any(|(_, time)| *time > Duration::ZERO));
     }
 
     #[test]
     fn cpu_usage_is_the_difference_of_two_samples() {
         let machine = Machine::default();
-        assert_eq!(machine.cpu_percentages("cpu 50 0 0 50 0", 20), (50, 20));
+        assert_eq!(machine.cpu_percentages(50, 100, 20), (50, 20));
         // Too soon: the last sample is reused.
-        assert_eq!(machine.cpu_percentages("cpu 60 0 0 50 0", 20), (50, 20));
+        assert_eq!(machine.cpu_percentages(60, 110, 20), (50, 20));
     }
 }

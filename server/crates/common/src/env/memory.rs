@@ -1,6 +1,7 @@
 //! The memory limit of this process, and its use of huge pages.
 
 use crate::log;
+use procfs_core::{FromRead as _, Meminfo, ProcessCGroup, ProcessCGroups};
 use std::path::Path;
 
 /// The memory that is assumed if the machine does not report it.
@@ -16,27 +17,25 @@ pub fn use_ordinary_pages() {
 
 /// The memory that this process may use: the machine's total memory, or the cgroup limit if that is lower.
 pub fn total() -> u64 {
-    let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-    let machine = bytes_in(&text("/proc/meminfo"), "MemTotal:").unwrap_or(ASSUMED_BYTES);
-    cgroup_limit(&text("/proc/self/cgroup"), Path::new("/sys/fs/cgroup")).map_or(machine, |limit| limit.min(machine))
+    let machine = Meminfo::from_file("/proc/meminfo").map_or(ASSUMED_BYTES, |memory| memory.mem_total);
+    let groups = ProcessCGroups::from_file("/proc/self/cgroup").map(|groups| groups.0).unwrap_or_default();
+    cgroup_limit(&groups, Path::new("/sys/fs/cgroup")).map_or(machine, |limit| limit.min(machine))
 }
 
-/// Returns the lowest limit of the process's cgroup and of those above it. `membership` is the text of `/proc/self/cgroup`. A container
-/// may see its own cgroup at the root of the mount, under whatever path it is listed.
-fn cgroup_limit(membership: &str, mount: &Path) -> Option<u64> {
-    let group_of = |controller: &str| {
-        let mut lines = membership.lines().filter_map(|line| line.split_once(':')?.1.split_once(':'));
-        lines.find(|(controllers, _)| controllers.split(',').any(|one| one == controller)).map_or("", |(_, path)| path.trim_matches('/'))
-    };
-    let versions = [(mount.to_owned(), group_of(""), "memory.max"), (mount.join("memory"), group_of("memory"), "memory.limit_in_bytes")];
-    let files = versions.iter().flat_map(|(root, group, file)| Path::new(*group).ancestors().map(move |group| root.join(group).join(file)));
+/// Returns the lowest limit of the process's cgroups and of those above them. A container may see its own cgroup at the root of the
+/// mount, under whatever path it is listed.
+fn cgroup_limit(groups: &[ProcessCGroup], mount: &Path) -> Option<u64> {
+    let version_2 = groups.iter().find(|group| group.controllers.is_empty());
+    let version_1 = groups.iter().find(|group| group.controllers.iter().any(|controller| controller == "memory"));
+    let limits = [lowest_limit(mount, version_2, "memory.max"), lowest_limit(&mount.join("memory"), version_1, "memory.limit_in_bytes")];
+    limits.into_iter().flatten().min()
+}
+
+/// Returns the lowest number in the files of this name, from the folder of `group` up to `root`.
+fn lowest_limit(root: &Path, group: Option<&ProcessCGroup>, file_name: &str) -> Option<u64> {
+    let path = group.map_or("", |group| group.pathname.trim_matches('/'));
+    let files = Path::new(path).ancestors().map(|folder| root.join(folder).join(file_name));
     files.filter_map(|file| std::fs::read_to_string(file).ok()?.trim().parse().ok()).min()
-}
-
-/// Parses a line of a file such as `/proc/meminfo`.
-pub(super) fn bytes_in(text: &str, key: &str) -> Option<u64> {
-    let line = text.lines().find_map(|line| line.strip_prefix(key))?;
-    line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
 }
 
 #[cfg(test)]
@@ -54,14 +53,14 @@ mod tests {
             std::fs::write(path, limit).unwrap();
         }
         for (membership, limit) in [("0::/a/b\n", 700), ("0::/a/c\n", 5), ("4:cpu,memory:/docker/1\n0::/\n", 900), ("", 900)] {
-            assert_eq!(cgroup_limit(membership, mount.path()), Some(limit), "{membership}");
+            let groups = ProcessCGroups::from_read(membership.as_bytes()).unwrap();
+            assert_eq!(cgroup_limit(&groups.0, mount.path()), Some(limit), "{membership}");
         }
     }
 
     #[test]
     fn the_kernel_says_how_much_memory_there_is() {
-        assert_eq!(bytes_in("MemTotal:       16384 kB\nMemFree:        1 kB\n", "MemTotal:"), Some(16 << 20));
-        assert_eq!(bytes_in("MemFree: 1 kB", "MemTotal:"), None);
+        assert!(Meminfo::from_file("/proc/meminfo").is_ok());
         assert!(total() > 1 << 20);
     }
 }

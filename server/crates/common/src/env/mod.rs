@@ -14,6 +14,7 @@ pub mod fs;
 pub mod heap;
 pub mod machine;
 pub mod memory;
+pub mod mounts;
 pub mod net;
 pub mod resident;
 pub mod rng;

@@ -5,6 +5,8 @@ use crate::log;
 use crate::outside::Outside;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use procfs_core::FromRead as _;
+use procfs_core::net::RouteEntries;
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
@@ -227,12 +229,9 @@ pub fn interfaces() -> Vec<Interface> {
     if simulation::is_active() {
         return Vec::new();
     }
-    let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
-    // The columns are the interface, the destination, five others, and the mask.
-    let default = routes.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [name, "00000000", _, _, _, _, _, "00000000", ..] => Some(name),
-        _ => None,
-    });
+    let routes = RouteEntries::from_file("/proc/net/route").map(|routes| routes.0).unwrap_or_default();
+    let default_route = routes.iter().find(|route| route.destination.is_unspecified() && route.mask.is_unspecified());
+    let default = default_route.map(|route| route.iface.as_str());
     let of = |found: nix::ifaddrs::InterfaceAddress| {
         let address = found.address?;
         let ip = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip())).or_else(|| Some(IpAddr::V6(address.as_sockaddr_in6()?.ip())))?;

@@ -3,6 +3,8 @@
 //! It can be far above the [counted heap](super::heap): an allocator rounds sizes up, and keeps freed pages for a while.
 
 use super::heap;
+use procfs_core::FromRead as _;
+use procfs_core::process::Status;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -24,7 +26,9 @@ pub fn bytes(limit: u64) -> u64 {
         return known;
     }
     let mut bytes = measure();
-    if let Some(release) = RELEASE.get().filter(|_| bytes > limit - limit / 8) {
+    if bytes > limit - limit / 8
+        && let Some(release) = RELEASE.get()
+    {
         release();
         bytes = measure();
     }
@@ -33,6 +37,6 @@ pub fn bytes(limit: u64) -> u64 {
 }
 
 fn measure() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    super::memory::bytes_in(&status, "RssAnon:").unwrap_or(0)
+    let kilobytes = Status::from_file("/proc/self/status").ok().and_then(|status| status.rssanon);
+    kilobytes.unwrap_or(0).saturating_mul(1024)
 }

@@ -1,10 +1,11 @@
 //! `fingerprint`: a hash of fields, equal to the one that OpenSearch computes.
 
-use super::{Change, change, fail, sha3};
+use super::{Change, change, fail};
 use crate::config::Config;
 use crate::document::METADATA;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use md5::{Digest as _, Md5};
+use sha3::Sha3_256;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::Result;
 use tandem_common::json::Options;
@@ -19,7 +20,7 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
         "MD5@2.16.0" => |bytes| Md5::digest(bytes).to_vec(),
         "SHA-1@2.16.0" => |bytes| sha1_smol::Sha1::from(bytes).digest().bytes().to_vec(),
         "SHA-256@2.16.0" => |bytes| ring::digest::digest(&ring::digest::SHA256, bytes).as_ref().to_vec(),
-        "SHA3-256@2.16.0" => sha3::sha3_256,
+        "SHA3-256@2.16.0" => |bytes| Sha3_256::digest(bytes).to_vec(),
         _ => return Err(config.refuse("hash_method", "hash method must be MD5@2.16.0, SHA-1@2.16.0, SHA-256@2.16.0 or SHA3-256@2.16.0")),
     };
     let ignore_missing = config.flag("ignore_missing")?;
@@ -27,7 +28,8 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
         let names = if fields.is_empty() { &BTreeSet::from_iter(document.fields.keys()) - &excluded } else { fields.clone() };
         let mut text = String::new();
         for name in names.into_iter().filter(|name| !METADATA.contains(&name.as_str())) {
-            let value = match document.fields.get(&name).filter(|_| fields.is_empty()).or_else(|| document.find(&name)) {
+            let top_level = if fields.is_empty() { document.fields.get(&name) } else { None };
+            let value = match top_level.or_else(|| document.find(&name)) {
                 Some(value) => value,
                 None if ignore_missing => continue,
                 None => return fail(format!("field [{name}] doesn't exist")),

@@ -12,7 +12,6 @@ mod geoip;
 mod grok;
 mod key_values;
 mod script;
-mod sha3;
 mod strings;
 mod text_chunking;
 mod user_agent;

@@ -1,6 +1,11 @@
 //! The schedule of a policy: a Unix cron expression in a time zone, or an interval.
+//!
+//! `croner` parses an expression and matches its days. The times of a day are placed in the zone here, so that stored schedules keep
+//! firing at the same times around a change of the clocks.
 
 use super::definition::{object, positive, text};
+use croner::parser::CronParser;
+use croner::{CronPattern, Weekday};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -10,8 +15,10 @@ use tandem_mapping::field_types::parse_zone;
 
 /// The 29th of February may be eight years away.
 const DAYS_MAX: usize = 8 * 366;
-const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
-const WEEKDAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
+/// The last value of each field: minute, hour, day of the month, month and day of the week. Sunday is both 0 and 7.
+const LAST_VALUES: [u8; 5] = [59, 23, 31, 12, 7];
+/// A step of this length leaves only the first value of any field.
+const STEP_MAX: usize = 60;
 
 /// When a job runs.
 #[derive(Debug)]
@@ -27,16 +34,10 @@ pub enum Schedule {
     },
 }
 
+/// A cron expression of five fields.
 #[derive(Debug)]
 pub struct Cron {
-    minutes: Vec<i8>,
-    hours: Vec<i8>,
-    days: Vec<i8>,
-    months: Vec<i8>,
-    /// Sunday is 0.
-    weekdays: Vec<i8>,
-    /// If both kinds of days are restricted, a date needs to match only one.
-    is_either_day: bool,
+    pattern: Box<CronPattern>,
 }
 
 impl Schedule {
@@ -78,16 +79,21 @@ impl Schedule {
 
 impl Cron {
     fn parse(expression: &str) -> Option<Self> {
-        let expression = expression.to_ascii_lowercase();
-        let [minutes, hours, days, months, weekdays] = expression.split_whitespace().take(6).collect::<Vec<_>>()[..] else { return None };
-        Some(Self {
-            minutes: field(minutes, 0, 59, &[])?,
-            hours: field(hours, 0, 23, &[])?,
-            days: field(days, 1, 31, &[])?,
-            months: field(months, 1, 12, &MONTHS)?,
-            weekdays: field(weekdays, 0, 7, &WEEKDAYS)?.into_iter().map(|day| day % 7).collect(),
-            is_either_day: !days.starts_with('*') && !weekdays.starts_with('*'),
-        })
+        let fields: Vec<&str> = expression.split_whitespace().take(6).collect();
+        let [_, _, days, _, weekdays] = fields[..] else { return None };
+        // As in Vixie cron, a date needs to match only one kind of day, unless one of the two fields begins with a star, even as `*/2`.
+        let needs_both_days = days.starts_with('*') || weekdays.starts_with('*');
+
+        let fields: Vec<String> = fields.into_iter().zip(LAST_VALUES).map(|(field, last)| standard_field(field, last)).collect();
+        let expression = fields.join(" ");
+        let parser = CronParser::builder().dom_and_dow(needs_both_days).build();
+        let pattern = parser.parse(&expression).ok()?.pattern;
+
+        // Extensions such as `L`, `W` and `#` are no Unix cron, and a node of the release before could not run them.
+        if expression.contains(['?', '+']) || pattern.days.has_modifiers() || pattern.days_of_week.has_modifiers() {
+            return None;
+        }
+        Some(Self { pattern: Box::new(pattern) })
     }
 
     fn next(&self, after: i64, zone: &TimeZone) -> Option<i64> {
@@ -97,44 +103,52 @@ impl Cron {
     }
 
     fn has(&self, date: Date) -> bool {
-        let (by_day, by_weekday) = (self.days.contains(&date.day()), self.weekdays.contains(&date.weekday().to_sunday_zero_offset()));
-        self.months.contains(&date.month()) && if self.is_either_day { by_day || by_weekday } else { by_day && by_weekday }
+        let month = u32::from(date.month().unsigned_abs());
+        let day = u32::from(date.day().unsigned_abs());
+        let weekday = Weekday::from_days_from_sunday(date.weekday().to_sunday_zero_offset().unsigned_abs().into());
+        self.pattern.month_match(month).unwrap_or(false) && self.pattern.day_match(date.year().into(), month, day, weekday).unwrap_or(false)
     }
 
     /// A time that the clocks skip runs after the gap. One that they repeat runs once, unless the schedule has every hour.
     fn times_on(&self, date: Date, zone: &TimeZone) -> Vec<i64> {
+        let hours = self.pattern.hours.values();
+        let minutes = self.pattern.minutes.values();
+
         let mut times = Vec::new();
-        for time in self.hours.iter().flat_map(|hour| self.minutes.iter().map(move |minute| date.at(*hour, *minute, 0, 0))) {
-            let later = (self.hours.len() == 24).then(|| zone.to_ambiguous_timestamp(time).later());
-            times.extend(later.into_iter().chain([zone.to_timestamp(time)]).flatten().map(Timestamp::as_millisecond));
+        for hour in &hours {
+            for minute in &minutes {
+                let time = date.at(*hour as i8, *minute as i8, 0, 0);
+                times.extend(zone.to_timestamp(time));
+                if hours.len() == 24 {
+                    times.extend(zone.to_ambiguous_timestamp(time).later());
+                }
+            }
         }
-        times
+        times.into_iter().map(Timestamp::as_millisecond).collect()
     }
 }
 
-/// Returns the values of one field of a cron expression. `names` stand for the values from `first` on.
-fn field(text: &str, first: i8, last: i8, names: &[&str]) -> Option<Vec<i8>> {
-    let value = |text: &str| {
-        let named = (first..).zip(names).find(|(_, name)| **name == text).map(|(value, _)| value);
-        named.or_else(|| text.parse().ok()).filter(|value| (first..=last).contains(value))
-    };
-    let mut values = Vec::new();
-    for part in text.split(',') {
-        let (range, step) = part.split_once('/').map_or((part, None), |(range, step)| (range, Some(step)));
-        let (from, to) = match range.split_once('-') {
-            _ if range == "*" => (first, last),
-            // A week may end with Sunday.
-            Some((from, "sun")) if from != "sun" && names == WEEKDAYS => (value(from)?, last),
-            Some((from, to)) => (value(from)?, value(to)?),
-            None if step.is_some() => (value(range)?, last),
-            None => (value(range)?, value(range)?),
+/// Rewrites the loose forms that stored schedules may have, and that `croner` refuses or reads differently: `5/15` for `5-59/15`, a
+/// plus before a number, and a huge step.
+fn standard_field(field: &str, last: u8) -> String {
+    let mut parts = Vec::new();
+    for part in field.split(',') {
+        let values = part.split_inclusive(['-', '/']);
+        let part: String = values.map(|value| value.strip_prefix('+').unwrap_or(value)).collect();
+        let Some((range, step)) = part.split_once('/') else {
+            parts.push(part);
+            continue;
         };
-        let step = step.map_or(Some(1), |step| step.parse::<usize>().ok()).filter(|step| *step > 0 && from <= to)?;
-        values.extend((from..=to).step_by(step));
+
+        // A step that is no number becomes 0, which the parser refuses.
+        let step = step.parse::<usize>().unwrap_or(0).min(STEP_MAX);
+        if range == "*" || range.contains('-') {
+            parts.push(format!("{range}/{step}"));
+        } else {
+            parts.push(format!("{range}-{last}/{step}"));
+        }
     }
-    values.sort_unstable();
-    values.dedup();
-    Some(values)
+    parts.join(",")
 }
 
 #[cfg(test)]
@@ -158,10 +172,37 @@ mod tests {
             ("30 2 * * *", "Europe/Berlin", "2026-03-28T12:00", "2026-03-29T01:30"),
             ("30 2 * * *", "Europe/Berlin", "2026-10-25T00:30", "2026-10-26T01:30"),
             ("30 * * * *", "Europe/Berlin", "2026-10-25T00:30", "2026-10-25T01:30"),
+            // Either kind of day, unless one begins with a star.
+            ("0 0 13 * 5", "UTC", "2026-01-01T00:00", "2026-01-02T00:00"),
+            ("0 0 1-31 * mon", "UTC", "2026-01-01T00:00", "2026-01-02T00:00"),
+            ("0 0 */2 * mon", "UTC", "2026-01-05T00:00", "2026-01-19T00:00"),
+            ("0 0 13 * */3", "UTC", "2026-01-01T00:00", "2026-05-13T00:00"),
+            ("0 0 */10 * */2", "UTC", "2026-01-11T00:00", "2026-01-31T00:00"),
+            ("0 0 *,5 * mon", "UTC", "2026-01-05T00:00", "2026-01-12T00:00"),
+            // Sunday at either end of the week.
+            ("0 0 * * 0", "UTC", "2026-01-01T00:00", "2026-01-04T00:00"),
+            ("0 0 * * Fri-Sun", "UTC", "2026-01-03T00:00", "2026-01-04T00:00"),
+            ("0 0 * * sun-sun", "UTC", "2026-01-04T00:00", "2026-01-11T00:00"),
+            ("0 0 * * 1/2", "UTC", "2026-01-02T00:00", "2026-01-04T00:00"),
+            ("0 0 * * 7/2", "UTC", "2026-01-01T00:00", "2026-01-04T00:00"),
+            // Steps, lists and names.
+            ("5/15 * * * *", "UTC", "2026-01-01T00:35", "2026-01-01T00:50"),
+            ("*/45 * * * *", "UTC", "2026-01-01T00:45", "2026-01-01T01:00"),
+            ("*/86400 * * * *", "UTC", "2026-01-01T00:00", "2026-01-01T01:00"),
+            ("0 0 1 */5 *", "UTC", "2026-01-01T00:00", "2026-06-01T00:00"),
+            ("0 0 1 jul/2 *", "UTC", "2026-07-01T00:00", "2026-09-01T00:00"),
+            ("0 0 * * wed,sat", "UTC", "2026-01-01T00:00", "2026-01-03T00:00"),
+            ("+05 1-+9/+4 13 * +5", "UTC", "2026-01-02T01:05", "2026-01-02T05:05"),
+            // Zones, gaps and repeated times.
+            ("0 0 * * mon", "Asia/Kolkata", "2026-01-01T00:00", "2026-01-04T18:30"),
+            ("15,45 2 * * *", "America/New_York", "2026-03-08T07:15", "2026-03-08T07:45"),
+            ("0 0 * * *", "America/Santiago", "2026-09-05T12:00", "2026-09-06T04:00"),
+            ("*/30 1-2 * * *", "America/New_York", "2026-11-01T05:30", "2026-11-01T07:00"),
+            ("0 0-23 * * *", "America/New_York", "2026-11-01T05:00", "2026-11-01T06:00"),
         ] {
             assert_eq!(cron(expression, zone).unwrap().next(millis(after)), Some(millis(expected)), "{expression} after {after}");
         }
-        for expression in ["* * * *", "60 * * * *", "*/0 * * * *", "5-1 * * * *", "0 0 30 2 *", "0 0 * * x"] {
+        for expression in ["* * * *", "60 * * * *", "*/0 * * * *", "5-1 * * * *", "0 0 30 2 *", "0 0 * * x", "/5 * * * *", "0 0 0 * * *", "@daily", "0 0 L * *", "0 0 15W * *", "0 0 * * 5#2", "0 0 ? * 1"] {
             assert!(cron(expression, "UTC").is_err(), "{expression}");
         }
     }
