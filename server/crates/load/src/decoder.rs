@@ -1,8 +1,8 @@
 //! Decodes the chunks of a file.
 
-use super::encoding::{self, by_label};
-use super::{Question, code_pages, shown};
-use encoding_rs::{DecoderResult, Encoding, UTF_8, UTF_16LE};
+use super::encoding::{self, FileEncoding};
+use super::{Question, shown};
+use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result, charset};
 
@@ -26,8 +26,8 @@ pub(crate) struct Decoder {
     /// Unknown for as long as the file is ASCII.
     encoding: Option<String>,
     has_begun: bool,
-    /// Whether lines of UTF-8 have been seen, although another encoding is guessed.
-    is_mixed: bool,
+    /// Whether the encoding is a guess other than UTF-8.
+    is_guessed: bool,
     /// The end of the last chunk, which may be a part of a character.
     rest: Vec<u8>,
     /// The first words in a guessed encoding, each with a character that those before it lack.
@@ -52,36 +52,22 @@ impl Decoder {
         if !std::mem::replace(&mut self.has_begun, true) {
             self.begin(&mut bytes, named)?;
         }
-        if self.encoding.is_none()
-            && let Some((name, question)) = encoding::guess(&bytes)
-        {
-            (self.encoding, self.question) = (Some(name.to_owned()), question);
-        }
-        let ((name, encoding), start) = (by_label(self.encoding())?, text.len());
         if !is_last {
-            self.rest = bytes.split_off(whole_characters(&bytes, encoding));
+            let length = FileEncoding::by_label(self.encoding())?.whole_characters(&bytes);
+            self.rest = bytes.split_off(length);
         }
-        let is_guessed = named.is_none() && encoding != UTF_8 && encoding.is_ascii_compatible();
-        if is_guessed
-            && !self.is_mixed
-            && let Some(question) = encoding::doubt_of_mixture(&bytes, name)
+
+        if self.encoding.is_none()
+            && let Some((guessed, question)) = encoding::guess(&bytes)
         {
-            (self.is_mixed, self.question) = (true, Some(question));
+            self.encoding = Some(guessed.name().to_owned());
+            self.is_guessed = guessed != encoding_rs::UTF_8;
+            self.question = question;
         }
-        let (mut decoder, mut unread) = (encoding.new_decoder_without_bom_handling(), bytes.as_slice());
-        loop {
-            text.reserve(unread.len().min(1 << 20) + 16);
-            let (result, read) = decoder.decode_to_string_without_replacement(unread, text, true);
-            unread = &unread[read..];
-            tandem_common::budget::tick();
-            match result {
-                DecoderResult::InputEmpty => break,
-                DecoderResult::OutputFull => {}
-                DecoderResult::Malformed(..) => text.push(MALFORMED),
-            }
-        }
-        code_pages::finish(name, text, start);
-        if is_guessed {
+
+        let start = text.len();
+        FileEncoding::by_label(self.encoding())?.decode(&bytes, text);
+        if self.is_guessed {
             self.add_words(&text[start..]);
         }
         Ok(())
@@ -115,24 +101,16 @@ impl Decoder {
         if matches!(bytes.get(257..265), Some(b"ustar\x0000" | b"ustar  \0")) {
             return Err(Error::illegal_argument("the file is a tar archive; unpack it"));
         }
-        let encoding = named.map(by_label).transpose()?.map(|(name, _)| name).or_else(|| charset::of_head(bytes).map(Encoding::name));
-        if encoding.is_none() && charset::is_binary(bytes) {
-            return Err(Error::illegal_argument("the file is not text"));
+
+        let named = named.map(FileEncoding::by_label).transpose()?;
+        if let Some((marked, mark_length)) = Encoding::for_bom(bytes) {
+            bytes.drain(..mark_length);
+            self.encoding = Some(marked.name().to_owned());
+        } else if let Some(named) = named {
+            self.encoding = Some(named.name());
+        } else if charset::is_binary(bytes) {
+            return Err(Error::illegal_argument("the file is not text; for UTF-16 without a byte order mark, pass --encoding utf-16le or utf-16be"));
         }
-        let marked = Encoding::for_bom(bytes);
-        bytes.drain(..marked.map_or(0, |(_, length)| length));
-        self.encoding = marked.map(|(encoding, _)| encoding.name()).or(encoding).map(str::to_owned);
         Ok(())
     }
-}
-
-/// Returns a length at which `bytes` can be cut between two characters.
-fn whole_characters(bytes: &[u8], encoding: &'static Encoding) -> usize {
-    if encoding.is_ascii_compatible() {
-        // No such encoding has a byte below the digits within a character.
-        return bytes.iter().rposition(|byte| *byte < b'0').map_or(0, |at| at + 1);
-    }
-    let even = bytes.len() & !1;
-    let high_byte = even.checked_sub(if encoding == UTF_16LE { 1 } else { 2 }).map(|at| bytes[at]);
-    if matches!(high_byte, Some(0xd8..=0xdb)) { even - 2 } else { even }
 }

@@ -18,7 +18,6 @@ mod cell_format;
 mod cell_text;
 mod changes;
 mod clock_changes;
-mod code_pages;
 mod column;
 mod comments;
 mod common_format;

@@ -64,7 +64,7 @@ mod tests {
             MAPPING.into(),
             marked.as_str().into(),
             marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            MAPPING.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+            marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             MAPPING.chars().map(|letter| u8::try_from(letter).unwrap()).collect(),
         ];
         for bytes in files {

@@ -40,11 +40,12 @@ fn a_header_that_recurs_or_names_times_is_not_doubted() {
 }
 
 #[test]
-fn lines_of_utf_8_among_those_of_another_encoding_get_a_question() {
+fn lines_of_utf_8_among_those_of_another_encoding_show_in_the_guess() {
     let western = encoding_rs::WINDOWS_1252.encode("Müller,Zürich,3\nSchäfer,Lübeck,4\nGroß,Düren,5\n").0;
     let (header, unicode) = ("name,city,n\n".as_bytes(), "Zoë,Köln,1\n".as_bytes());
     for file in [[header, unicode, &western[..]].concat(), [header, &western[..], unicode].concat()] {
-        assert!(load(&file).unwrap_err().contains("[Zoë] is UTF-8"));
+        let said = load(&file).map_or_else(|question| question, |found| found["changes"].to_string());
+        assert!(said.contains("--encoding"), "{said}");
         let found = load_with(&file, "--encoding UTF-8 --header-line 1 --all-rows").unwrap();
         assert_eq!(found["documents"], json!([{"name": "Zoë", "city": "Köln", "n": 1}]));
     }
@@ -69,7 +70,7 @@ fn a_source_that_is_not_that_of_a_hit_gets_a_warning() {
 }
 
 #[test]
-fn the_question_about_an_encoding_offers_those_of_dos_and_mac_os() {
+fn the_code_pages_of_dos_and_mac_os_can_be_named() {
     for (city, encoding, expected) in [
         (&b"\x9d\xa2d\xab"[..], "ibm852", "Łódź"),
         (&b"Pozna\xe4"[..], "ibm852", "Poznań"),
@@ -78,7 +79,6 @@ fn the_question_about_an_encoding_offers_those_of_dos_and_mac_os() {
         (&b"K\x9aln"[..], "macintosh", "Köln"),
     ] {
         let (file, option) = ([&b"city,n\n"[..], city, &b",1\n"[..]].concat(), format!("--encoding {encoding}"));
-        assert!(load(&file).is_err_and(|question| question.contains(&option)), "{expected}: {:?}", load(&file));
         assert_eq!(load_with(&file, &option).unwrap()["documents"][0]["city"], expected);
     }
 }

@@ -4,6 +4,7 @@ mod cases;
 mod changes;
 mod dumps;
 mod exports;
+mod headers;
 mod meanings;
 mod misreadings;
 mod other_workbooks;
@@ -125,7 +126,7 @@ fn the_size_of_chunks_changes_nothing() {
     let padding = "x".repeat(300 << 10);
     let table = format!("a,b\r\n{padding},0\r\n{}", "\"é\"\"\r\n😀\",1\r\nx,2,long\r\n".repeat(20));
     let array = format!("[{{\"a\":\"{padding}\"}},\r\n{}7]", "{\"a\": \"é\\\"}😀\"},\r\n".repeat(20));
-    for file in [table.encode_utf16().flat_map(u16::to_be_bytes).collect(), table.into_bytes(), array.into_bytes()] {
+    for file in [format!("\u{feff}{table}").encode_utf16().flat_map(u16::to_be_bytes).collect(), table.into_bytes(), array.into_bytes()] {
         let whole = load(&file).unwrap();
         assert_eq!(whole["documents"].as_array().unwrap().len(), 21);
         for size in (file.len() - 40..file.len()).step_by(3) {

@@ -167,7 +167,12 @@ proptest! {
             let serial = record.3.since(date(1899, 12, 30)).unwrap().get_days();
             [format!("#{}", record.1), format!("${}", dialect.amount(record)), format!("@{serial}")]
         });
-        if let Ok(unaided) = load(&csv) {
+        // A few names may be too little for the right guess. The load then says which encoding it has taken.
+        let is_misguessed = |outcome: &Value| {
+            let changes = outcome["changes"].to_string().to_lowercase();
+            changes.contains("the encoding is guessed") && !changes.contains(&format!("guessed: {} ", LANGUAGES[dialect.language].0))
+        };
+        if let Ok(unaided) = load(&csv) && !is_misguessed(&unaided) {
             let expected = dialect.documents(&records, &unaided["warnings"].to_string());
             for (record, document) in records.iter().zip(expected.as_array().unwrap()) {
                 for (field, cell) in HEADER[1..].iter().zip(dialect.values(record)) {

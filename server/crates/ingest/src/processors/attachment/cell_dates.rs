@@ -47,7 +47,10 @@ impl CellDates {
 
     /// Returns the text of a number in a cell of this style, if it is a date or a time.
     pub(super) fn shown(&self, style: usize, days: f64) -> Option<String> {
-        let parts = self.formats.get(self.styles.get(style)?)?.as_ref().filter(|_| (0.0..DAYS_END).contains(&days))?;
+        if !(0.0..DAYS_END).contains(&days) {
+            return None;
+        }
+        let parts = self.formats.get(self.styles.get(style)?)?.as_ref()?;
         let has_fraction = parts.iter().any(|part| matches!(part, Part::Fraction(_)));
         let step = if has_fraction { 1.0 } else { 1_000.0 };
         let elapsed = SignedDuration::from_millis(((days * MILLIS_PER_DAY / step).round() * step) as i64);
@@ -107,7 +110,11 @@ fn parse(code: &str) -> Option<Vec<Part>> {
             // After `_` and `*`, the next character only gives the width of a gap, or fills the cell.
             ('\\' | '_' | '*', _) => {
                 let mut letters = after.chars();
-                parts.extend(letters.next().filter(|_| unit == '\\').map(Part::Literal));
+                if let Some(letter) = letters.next()
+                    && unit == '\\'
+                {
+                    parts.push(Part::Literal(letter));
+                }
                 letters.as_str()
             }
             // Other brackets have a colour, a condition or a region.

@@ -134,7 +134,9 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
     .peekable();
     let (mut shared, mut last_row) = (Vec::new(), None);
     let mut dates = CellDates::default();
-    while let Some((kind, data)) = records.next().filter(|_| !out.is_full()) {
+    while let Some((kind, data)) = records.next()
+        && !out.is_full()
+    {
         // A number follows the style of its cell.
         let shown = |style: usize, value: f64| dates.shown(style, value).unwrap_or_else(|| value.to_string());
         let double = |at: usize| Some(shown(number::<2>(data, at - 2)?, f64::from_le_bytes(*data.get(at..)?.first_chunk()?)));

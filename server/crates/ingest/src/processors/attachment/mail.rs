@@ -2,7 +2,6 @@
 //!
 //! The library parses headers and decodes bodies. Its own walk through the parts is not used: it has no bound on their nesting.
 
-use super::encoding::guess;
 use super::extracted::{Extracted, encrypted, unreadable};
 use super::{html, read_file};
 use encoding_rs::{Encoding, UTF_8};
@@ -10,6 +9,7 @@ use mail_parser::decoders::base64::base64_decode;
 use mail_parser::decoders::quoted_printable::quoted_printable_decode;
 use mail_parser::{Addr, Message, MessageParser, MimeHeaders as _};
 use std::borrow::Cow;
+use tandem_common::charset::guess;
 use tandem_common::{Result, budget};
 
 /// The size of the headers of one part, which the library parses in one step.

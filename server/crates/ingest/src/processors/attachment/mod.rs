@@ -6,7 +6,6 @@
 
 mod cell_dates;
 mod compound;
-mod encoding;
 mod extracted;
 mod html;
 mod language;

@@ -2,11 +2,11 @@
 //! \[MS-OXPROPS\].
 
 use super::compound::{File, decoded, file_time, number, read_stream};
-use super::encoding::guess;
 use super::extracted::{Extracted, code_page, unreadable};
 use super::mail::name_and_address;
 use super::{html, read_file, rtf};
 use encoding_rs::{Encoding, UTF_8, UTF_16LE};
+use tandem_common::charset::guess;
 use tandem_common::{Result, budget};
 
 const SUBJECT: u16 = 0x0037;

@@ -1,6 +1,5 @@
 //! Text files: finds their encoding, and tells HTML, XML and binary files from them.
 
-use super::encoding::guess;
 use super::extracted::Extracted;
 use super::{html, xml};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
@@ -14,7 +13,7 @@ const HTML_ROOTS: [&str; 15] =
     ["head", "body", "title", "meta", "link", "style", "script", "h1", "h2", "div", "p", "span", "table", "ul", "center"];
 
 pub(super) fn read(bytes: &[u8], out: &mut Extracted) {
-    let guessed = || (!charset::is_binary(bytes)).then(|| guess(bytes).unwrap_or(WINDOWS_1252));
+    let guessed = || (!charset::is_binary(bytes)).then(|| charset::guess(bytes).unwrap_or(WINDOWS_1252));
     let Some(encoding) = charset::of_head(bytes).or_else(guessed) else {
         return "application/octet-stream".clone_into(&mut out.content_type);
     };
@@ -23,16 +22,17 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) {
     let is_declared_xml = head.trim_start().starts_with("<?xml");
     let is_html_root = |root: String| root == "html" || (!is_declared_xml && HTML_ROOTS.contains(&root.as_str()));
     let has_html_root = is_markup && (head.contains("<!doctype html") || xml::root_name(&head).is_some_and(is_html_root));
-    let declared =
-        |key: &str| declared_encoding(&head, key).filter(|_| Encoding::for_bom(bytes).is_none() && encoding.is_ascii_compatible());
+    let may_declare = Encoding::for_bom(bytes).is_none() && encoding.is_ascii_compatible();
+    let declared = |key: &str| if may_declare { declared_encoding(&head, key) } else { None };
     if is_markup && !has_html_root {
-        let text = declared("encoding=").filter(|_| is_declared_xml).unwrap_or(encoding).decode(bytes).0;
+        let xml_encoding = if is_declared_xml { declared("encoding=") } else { None };
+        let text = xml_encoding.unwrap_or(encoding).decode(bytes).0;
         if is_declared_xml || xml::is_well_formed(&text) {
             return xml::read(&text, out);
         }
     }
     let is_html = has_html_root || (is_markup && HTML_STARTS.iter().any(|start| head.contains(start)));
-    let encoding = declared("charset=").filter(|_| is_html).unwrap_or(encoding);
+    let encoding = if is_html { declared("charset=").unwrap_or(encoding) } else { encoding };
     // Tika's names for Western text.
     let name = if encoding == WINDOWS_1252 && !bytes.iter().any(|byte| matches!(byte, b'\r' | 0x80..0xa0)) {
         "ISO-8859-1"

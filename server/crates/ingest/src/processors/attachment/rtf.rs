@@ -60,7 +60,9 @@ pub(super) fn read(mut rest: &[u8], out: &mut Extracted) -> Result<()> {
     let (group, font_encodings) = (Group { fallback_chars: 1, ..Group::default() }, HashMap::new());
     let mut parser = Parser { out, group, encoding: WINDOWS_1252, font_encodings, bytes: Vec::new(), units: Vec::new(), skipped_chars: 0 };
     let mut outer = Vec::new();
-    while let Some(&byte) = rest.split_off_first().filter(|_| !parser.out.is_full()) {
+    while let Some(&byte) = rest.split_off_first()
+        && !parser.out.is_full()
+    {
         budget::tick();
         match byte {
             b'{' if outer.len() == NESTING_MAX => {
