@@ -56,7 +56,7 @@ pub use fetch::stored_fields::{StoredFields, StoredValues};
 pub use fetch::{Hit, HitFormat, HitOrigin, InnerHits, RenderedHit, fetch_phase};
 pub use fusion::Fusion;
 pub use highlight::Highlight;
-pub use query::{Query, drop_null_options};
+pub use query::Query;
 pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_limited};
 pub use reduce::{Reduced, reduce};
 pub use resolved::{Lookup, Resolved};

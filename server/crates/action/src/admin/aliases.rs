@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, budget, pattern};
-use tandem_query::{Query, drop_null_options};
+use tandem_query::Query;
 use tandem_security::access;
 use tandem_state::command::{AliasChange, Command, UpdateAliases};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
@@ -62,7 +62,7 @@ pub fn property(key: &str) -> Option<&str> {
 /// The filter is not a query, or the index routing has several values.
 pub fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
     let given = body.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null() && **value != json!({}));
-    let mut metadata = AliasMetadata::from_json(&given.filter_map(|(key, value)| Some((property(key)?, value.clone()))).collect());
+    let metadata = AliasMetadata::from_json(&given.filter_map(|(key, value)| Some((property(key)?, value.clone()))).collect());
     if metadata.index_routing.as_deref().is_some_and(|routing| routing.contains(',')) {
         return Err(Error::illegal_argument(format!("alias [{alias}] has several index routing values associated with it")));
     }
@@ -71,12 +71,6 @@ pub fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
             reason: format!("failed to parse filter for alias [{alias}]"),
             cause: Some(Box::new(error)),
         })?;
-        // Nodes and followers of the release before read the filter too.
-        let mut plain = filter.clone();
-        drop_null_options(&mut plain);
-        if plain != *filter && Query::parse(&plain).is_ok() {
-            metadata.filter = Some(plain);
-        }
     }
     Ok(metadata)
 }

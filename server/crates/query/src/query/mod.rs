@@ -83,7 +83,6 @@ pub(crate) use hybrid::HybridQuery;
 pub use knn::KnnLimit;
 pub(crate) use memory_index::MemoryIndex;
 pub(crate) use nested::{Bits, around, without_nested};
-pub use nulls::drop_null_options;
 pub(crate) use percolate::Percolations;
 pub use percolate::StoredQueryCheck;
 pub(crate) use shapes::touching;

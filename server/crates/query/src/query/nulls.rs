@@ -1,6 +1,5 @@
 //! Programs write an option that is not set as `null`. Such options are left out before a query is parsed, so no parser has to know.
 
-use serde_json::Value;
 use std::borrow::Cow;
 use tandem_common::json::{Node, NodeValue};
 
@@ -26,9 +25,6 @@ const KEYED_BY_FIELD: [&str; 16] = [
 
 /// What a query searches for. Here `null` has a meaning or an error of its own.
 const OPERANDS: [&str; 9] = ["field", "query", "value", "from", "to", "gt", "gte", "lt", "lte"];
-
-/// The keys whose values are the user's data.
-const DATA: [&str; 4] = ["params", "doc", "document", "documents"];
 
 fn is_unset(key: &str, value: &Node<'_>) -> bool {
     value.is_null() && !OPERANDS.contains(&key)
@@ -62,33 +58,11 @@ pub(super) fn without_unset<'n, 'a>(name: &str, body: &'n Node<'a>) -> Cow<'n, N
     kept
 }
 
-/// Removes the options that are `null` from a valid query and the queries in it. Releases before 0.11 cannot parse most of them.
-pub fn drop_null_options(query: &mut Value) {
-    match query {
-        Value::Array(items) => items.iter_mut().for_each(drop_null_options),
-        Value::Object(fields) => {
-            fields.retain(|key, value| !value.is_null() || OPERANDS.contains(&key.as_str()));
-            for (_, value) in fields.iter_mut().filter(|(key, _)| !DATA.contains(&key.as_str())) {
-                drop_null_options(value);
-            }
-        }
-        _ => {}
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::json;
     use tandem_common::json::parse_tree;
-
-    #[test]
-    fn a_query_is_stored_without_its_null_options() {
-        let script = json!({"script": {"script": {"source": "true", "params": {"a": null}}}});
-        let mut query = json!({"bool": {"boost": null, "filter": [{"range": {"f": {"gt": null, "format": null}}}, script]}});
-        drop_null_options(&mut query);
-        assert_eq!(query, json!({"bool": {"filter": [{"range": {"f": {"gt": null}}}, script]}}));
-    }
 
     #[test]
     fn options_that_are_null_are_left_out_but_operands_and_documents_stay() {

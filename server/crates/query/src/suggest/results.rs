@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 use tandem_common::{Error, Result};
 
-/// The result of one entry of `suggest`. Serialized untagged, because older nodes send and expect completions as a bare array.
+/// The result of one entry of `suggest`. Serialized untagged, because nodes of 0.13 send and expect completions as a bare array.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Suggested {

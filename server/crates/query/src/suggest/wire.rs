@@ -1,8 +1,8 @@
-//! The wire format of a [`SuggestRequest`]. `entry` has all of it, but the release before requires the other fields too.
+//! The wire format of a [`SuggestRequest`]. `entry` has all of it, but release 0.13 requires the other fields too.
 
 use super::request::{SuggestRequest, Suggester};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use tandem_common::json::parse_tree;
 use tandem_common::{Error, Result};
 
@@ -15,13 +15,13 @@ pub(super) struct WireRequest {
     skip_duplicates: bool,
     analyzer: Option<String>,
     /// The whole entry of `suggest`.
-    #[serde(default)]
-    entry: Option<Value>,
+    entry: Value,
 }
 
 impl From<SuggestRequest> for WireRequest {
     fn from(request: SuggestRequest) -> Self {
-        let (entry, size) = (Some(request.to_json().1), request.common.size());
+        let entry = request.to_json().1;
+        let size = request.common.size();
         let SuggestRequest { name, text, common, suggester, .. } = request;
         let skip_duplicates = matches!(suggester, Suggester::Completion(options) if options.skip_duplicates);
         WireRequest { name, text, field: common.field, size, skip_duplicates, analyzer: common.analyzer, entry }
@@ -31,8 +31,7 @@ impl From<SuggestRequest> for WireRequest {
 impl TryFrom<WireRequest> for SuggestRequest {
     type Error = Error;
 
-    fn try_from(WireRequest { name, text, field, size, skip_duplicates, analyzer, entry }: WireRequest) -> Result<Self> {
-        let entry = entry.unwrap_or_else(|| json!({"completion": {"field": field, "size": size, "skip_duplicates": skip_duplicates}}));
+    fn try_from(WireRequest { name, text, analyzer, entry, .. }: WireRequest) -> Result<Self> {
         let mut request = SuggestRequest::read_entry(&name, &parse_tree(entry.to_string().as_bytes())?)?;
         (request.text, request.common.analyzer) = (text, analyzer);
         Ok(request)
@@ -42,11 +41,14 @@ impl TryFrom<WireRequest> for SuggestRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn a_plain_completion_has_the_fields_of_the_previous_release() {
         let old = json!({"name": "a", "text": "x", "field": "c", "size": 3, "skip_duplicates": true, "analyzer": "simple"});
-        let mut sent = json!(serde_json::from_value::<SuggestRequest>(old.clone()).unwrap());
+        let mut received = old.clone();
+        received["entry"] = json!({"completion": {"field": "c", "size": 3, "skip_duplicates": true}});
+        let mut sent = json!(serde_json::from_value::<SuggestRequest>(received).unwrap());
         sent.as_object_mut().unwrap().remove("entry");
         assert_eq!(sent, old);
     }
