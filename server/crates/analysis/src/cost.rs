@@ -69,7 +69,10 @@ fn texts(parsed: &ParsedDocument) -> impl Iterator<Item = Analyzed<'_>> {
 impl AnalyzerRegistry {
     /// Checks that indexing a document fits the budget of the current request.
     pub fn check_cost(&self, mapping: &Mapping, parsed: &ParsedDocument) -> Result<()> {
-        let Some(limits) = budget::limits().filter(|_| parsed.dynamic_update.is_none()) else { return Ok(()) };
+        if parsed.dynamic_update.is_some() {
+            return Ok(());
+        }
+        let Some(limits) = budget::limits() else { return Ok(()) };
         let tried_from = limits.request as f64 * TRIED_FROM_SHARE;
         let bytes: usize = texts(parsed).map(|(_, text)| text.len()).sum();
         if self.settings().is_empty() && bytes as f64 * BUILT_IN_GROWTH * (LISTED_TOKEN_BYTES as f64) < tried_from {

@@ -151,7 +151,9 @@ impl<'s> AnalyzerFactory<'s> {
         match part {
             Part::Ready(filter) => Ok(filter),
             Part::Synonyms(settings) => {
-                self.updateable.borrow_mut().extend(settings.is_updateable.then(|| name.to_owned()));
+                if settings.is_updateable {
+                    self.updateable.borrow_mut().push(name.to_owned());
+                }
                 // Earlier releases ignored the setting, and their indices must open even if this analyzer cannot read the rules.
                 if let Some(reader) = settings.analyzer.as_ref().and_then(|name| AnalyzerRegistry::built_in().analyzers.get(name))
                     && let Ok(filter) = settings.build(|text| words_of(reader, text))

@@ -25,7 +25,8 @@ impl AnalyzerRegistry {
 
     /// As [`Self::search_analyzer`], for a phrase.
     pub fn search_quote_analyzer<'l>(&self, leaf: &'l LeafField) -> &'l str {
-        let of_index = self.analyzer(DEFAULT_SEARCH_QUOTED).filter(|_| !leaf.field_type.is_implied()).map(|_| DEFAULT_SEARCH_QUOTED);
+        let has_default = self.analyzer(DEFAULT_SEARCH_QUOTED).is_some() && !leaf.field_type.is_implied();
+        let of_index = has_default.then_some(DEFAULT_SEARCH_QUOTED);
         leaf.options().search_quote_analyzer.as_deref().or(of_index).unwrap_or_else(|| self.search_analyzer(leaf))
     }
 }

@@ -76,7 +76,8 @@ impl Outside {
             work();
             drop((turn, thread));
         };
-        blocking::thread(self.name, run).map(drop)
+        blocking::thread(self.name, run)?;
+        Ok(())
     }
 
     fn turns_of(&self, target: &str) -> Arc<Semaphore> {

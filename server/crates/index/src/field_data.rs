@@ -57,7 +57,10 @@ impl FieldData {
     pub fn word(&self, ord: u64) -> Option<String> {
         let mut bytes = Vec::new();
         let found = self.index.terms().ord_to_term(ord, &mut bytes).ok()?;
-        String::from_utf8(bytes).ok().filter(|_| found)
+        if !found {
+            return None;
+        }
+        String::from_utf8(bytes).ok()
     }
 
     /// The ordinal of a term, or of the next one if it is absent.

@@ -155,8 +155,9 @@ impl ShardSchema {
         for (number, leaf) in (0..).zip(mapping.leaves()) {
             normed += usize::from(has_norms(leaf));
             let field = fields.leaf(leaf, normed <= NORMED_FIELDS_MAX, analysis);
-            counting_overlaps
-                .extend(field.filter(|_| has_norms(leaf) && analysis.similarities().counts_overlaps(leaf.options().similarity.as_deref())));
+            if field.is_some() && has_norms(leaf) && analysis.similarities().counts_overlaps(leaf.options().similarity.as_deref()) {
+                counting_overlaps.extend(field);
+            }
             leaf_fields.push(field);
             if field.is_some()
                 && let Some(second) = fields.second(leaf)

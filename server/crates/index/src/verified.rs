@@ -225,7 +225,10 @@ impl LazyBytes {
 
     /// Whether a range has been verified, as far as it exists.
     pub fn has_verified(&self, range: Range<usize>) -> bool {
-        let Some(place) = self.place.as_ref().filter(|_| !range.is_empty()) else { return true };
+        if range.is_empty() {
+            return true;
+        }
+        let Some(place) = &self.place else { return true };
         let end = place.start + range.end.min(self.len());
         ((place.start + range.start) / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES)).all(|block| place.file.is_verified(block))
     }

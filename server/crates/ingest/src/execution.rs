@@ -242,7 +242,7 @@ impl<'a> Execution<'a> {
     }
 
     fn failure(&self, processor: &Processor, error: Error, kind: &'static str) -> Box<Failure> {
-        let pipeline = self.stack.last().filter(|_| self.stack.len() > 1).map(|pipeline| pipeline.id.clone());
+        let pipeline = if self.stack.len() > 1 { self.stack.last().map(|pipeline| pipeline.id.clone()) } else { None };
         Box::new(Failure { error, kind, tag: processor.tag.clone(), pipeline })
     }
 

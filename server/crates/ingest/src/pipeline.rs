@@ -149,7 +149,8 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
         "foreach" => {
             let (field, inner) = (Field::read(config)?, config.map("processor")?);
             let inner = config.present("processor", inner)?;
-            let Some((kind, options)) = inner.iter().next().filter(|_| inner.len() == 1) else {
+            let only_entry = if inner.len() == 1 { inner.iter().next() } else { None };
+            let Some((kind, options)) = only_entry else {
                 return Err(config.refuse("processor", "Must specify exactly one processor type"));
             };
             ("foreach", Step::ForEach(field, Box::new(compile_processor(kind, options, config.scripts, depth + 1)?)))

@@ -101,7 +101,8 @@ impl IngestService {
             let compiled = entry.compiled.get().and_then(|compiled| compiled.as_ref().ok());
             let processors = listed_processors(&entry.definition["processors"]).enumerate().map(|(position, (kind, options))| {
                 let metric = compiled.and_then(|pipeline| pipeline.processors.get(position)).map(|processor| processor.metric.runs());
-                let parts = [Some(kind), options["name"].as_str().filter(|_| kind == "pipeline"), options["tag"].as_str()];
+                let pipeline_name = if kind == "pipeline" { options["name"].as_str() } else { None };
+                let parts = [Some(kind), pipeline_name, options["tag"].as_str()];
                 let name = parts.into_iter().flatten().collect::<Vec<_>>().join(":");
                 let shown = if options["if"].is_null() { kind } else { "conditional" };
                 named_processor(name, shown, metric.unwrap_or_default())

@@ -58,7 +58,8 @@ fn pick(map: &Value, path: &str, model: &mut Map<String, Json>) -> Result<()> {
 }
 
 fn pick_below(value: &Value, key: &str, rest: Option<&str>, model: &mut Map<String, Json>) -> Result<()> {
-    let Some(rest) = rest.filter(|_| value.is_map()) else {
+    let rest = if value.is_map() { rest } else { None };
+    let Some(rest) = rest else {
         model.insert(key.to_owned(), value.to_json()?);
         return Ok(());
     };

@@ -13,7 +13,8 @@ use tandem_state::definitions::all_processors;
 /// # Errors
 /// There is no such pipeline, it does not compile, or a processor fails.
 pub fn run_pipeline(service: &IngestService, state: &ClusterState, id: &str) -> Result<()> {
-    run_pipelines(service, state, &[id], &Metadata { index: "trial".to_owned(), ..Metadata::default() }, b"{}").map(drop)
+    run_pipelines(service, state, &[id], &Metadata { index: "trial".to_owned(), ..Metadata::default() }, b"{}")?;
+    Ok(())
 }
 
 /// Runs stored pipelines on a document. Returns its new source, unless they drop it or send it to another index. It blocks.

@@ -107,7 +107,9 @@ impl Replacements {
             _ if result != "updated" => {}
             Some(line) => {
                 self.rows += 1;
-                self.first.extend((self.first.len() < EXAMPLES_SHOWN).then(|| (shown(id), line, item.line)));
+                if self.first.len() < EXAMPLES_SHOWN {
+                    self.first.push((shown(id), line, item.line));
+                }
             }
             None => self.documents += 1,
         }

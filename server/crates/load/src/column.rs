@@ -81,11 +81,11 @@ impl Column<'_> {
     pub(crate) fn mark(&self) -> (DecimalMark, Option<Question>) {
         let (tally, written, is_sheet) = (self.tally, self.written_mark(), self.survey.reader.is_workbook());
         // The numbers of a sheet are written with the mark that is given for all fields, which says nothing about its texts.
-        let of_sheet = Some(DecimalMark::Point).filter(|_| is_sheet && tally.sheet_text.is_none());
-        let proven = only(fitting(DecimalMark::ALL, tally.numbers)).filter(|_| !is_sheet || tally.ambiguous_number.is_none());
+        let of_sheet = (is_sheet && tally.sheet_text.is_none()).then_some(DecimalMark::Point);
+        let proven = if !is_sheet || tally.ambiguous_number.is_none() { only(fitting(DecimalMark::ALL, tally.numbers)) } else { None };
         let known = self.given_mark.or(of_sheet).or(proven);
         let (None, Some(example)) = (known, &tally.ambiguous_number) else { return (known.unwrap_or(DecimalMark::Point), None) };
-        let neighbours = self.evidence.mark.filter(|_| !is_sheet);
+        let neighbours = if is_sheet { None } else { self.evidence.mark };
         let is_of_dashboards = self.survey.fields.contains_key(INDEX);
         let has_semicolons = self.survey.reader.delimiter() == Some(b';');
         let is_english = (self.has_commas() && neighbours.is_some())
@@ -95,7 +95,8 @@ impl Column<'_> {
         let may_be_grouped = has_small_wholes || (has_semicolons && written == DecimalMark::Point);
         let certain = match written {
             _ if tally.ambiguous.iter().all(|count| count.0 > 0) => None,
-            _ if neighbours == Some(written) => Some(written).filter(|_| !may_be_grouped),
+            _ if neighbours == Some(written) && may_be_grouped => None,
+            _ if neighbours == Some(written) => Some(written),
             DecimalMark::Comma if is_english => Some(DecimalMark::Point),
             // A decimal comma elsewhere does not make a point group thousands: coordinates and the like come from other programs.
             _ => None,
@@ -122,7 +123,10 @@ impl Column<'_> {
 
     /// Returns a doubt if its dates have dots, but seem to begin with the year.
     pub(crate) fn reversed_dots(&self) -> Option<Question> {
-        let first = self.tally.first.as_ref().filter(|_| self.given_format.is_none() && self.tally.has_reversed_dots())?;
+        if self.given_format.is_some() || !self.tally.has_reversed_dots() {
+            return None;
+        }
+        let first = self.tally.first.as_ref()?;
         let choices = ["yy.MM.dd", "dd.MM.yy"].map(|format| ("date-format", format!("{}={format}", self.name)));
         Some(self.question(&format!("{first}, which may begin with the year or the day"), choices))
     }
@@ -140,12 +144,18 @@ impl Column<'_> {
 
     /// The order that its own dates show, or the user has given.
     pub(crate) fn proven_order(&self) -> Option<Order> {
-        self.order().ok().filter(|_| !self.has_open_order() || self.given_format.is_some())
+        if self.has_open_order() && self.given_format.is_none() {
+            return None;
+        }
+        self.order().ok()
     }
 
     /// The order that only the dates of another column or file show.
     pub(crate) fn borrowed_order(&self) -> Option<Order> {
-        self.order().ok().filter(|_| self.has_open_order() && self.given_format.is_none() && self.tally.dotted_dates.0 == 0)
+        if !self.has_open_order() || self.given_format.is_some() || self.tally.dotted_dates.0 != 0 {
+            return None;
+        }
+        self.order().ok()
     }
 
     /// Returns a doubt if its order is borrowed.

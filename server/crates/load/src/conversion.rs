@@ -137,7 +137,8 @@ impl Conversion {
         let (converter, mut batch) = (Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?, Batch::default());
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
-            let row_id = self.row_ids.as_mut().filter(|_| !matches!(row.content, Ok(Content::Skipped(_)))).map(|ids| ids.advance(line));
+            let is_skipped = matches!(row.content, Ok(Content::Skipped(_)));
+            let row_id = if is_skipped { None } else { self.row_ids.as_mut().map(|ids| ids.advance(line)) };
             match row.content.map_err(Fault::other).and_then(|content| converter.convert(content, &row.as_shown)) {
                 Ok(Some((id, mut bulk))) => {
                     let row_id = row_id.filter(|row_id| id.is_none() && row_ids::insert(&mut bulk, row_id));

@@ -183,7 +183,9 @@ impl<'a> Converter<'a> {
             if cell.is_empty() || *field.reading == Reading::Metadata || (*field.reading != Reading::Text && is_missing(cell)) {
                 continue;
             }
-            source.extend((source.len() > 1).then_some(b','));
+            if source.len() > 1 {
+                source.push(b',');
+            }
             source.extend_from_slice(field.key.as_bytes());
             let (json, kind) = match field.reading {
                 Reading::Text | Reading::Verbatim | Reading::Metadata => {

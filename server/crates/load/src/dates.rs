@@ -62,7 +62,10 @@ pub(crate) struct Spelling {
 
 impl Spelling {
     fn usual(&self, order: Order) -> Option<Date> {
-        self.dates[order as usize].filter(|_| order != Order::Year || self.may_begin_with_year)
+        if order == Order::Year && !self.may_begin_with_year {
+            return None;
+        }
+        self.dates[order as usize]
     }
 
     pub(crate) fn fits(&self, order: Order) -> bool {
@@ -76,7 +79,10 @@ impl Spelling {
 
     /// The date in an order, if its century is a guess.
     pub(crate) fn with_short_year(&self, order: Order) -> Option<Date> {
-        self.dates[order as usize].filter(|_| self.is_short)
+        if !self.is_short {
+            return None;
+        }
+        self.dates[order as usize]
     }
 
     pub(crate) fn may_be_ratio(&self) -> bool {
@@ -90,14 +96,17 @@ impl Spelling {
 
     /// The time on the clock, unless its offset is known.
     pub(crate) fn local_time(&self, order: Order) -> Option<DateTime> {
-        Some(self.dates[order as usize]?.to_datetime(self.time?)).filter(|_| self.offset.is_none())
+        if self.offset.is_some() {
+            return None;
+        }
+        Some(self.dates[order as usize]?.to_datetime(self.time?))
     }
 
     /// The milliseconds since 1970, rounded down. A zone does not apply to a date without a time.
     pub(crate) fn millis(&self, order: Order, zone: Option<&TimeZone>) -> Option<i64> {
         let local = self.dates[order as usize]?.to_datetime(self.time.unwrap_or(Time::midnight()));
-        let moment = match (self.offset, zone.filter(|_| self.time.is_some())) {
-            (None, Some(zone)) => zone.to_timestamp(local),
+        let moment = match (self.offset, zone) {
+            (None, Some(zone)) if self.time.is_some() => zone.to_timestamp(local),
             (offset, _) => offset.unwrap_or(Offset::UTC).to_timestamp(local),
         };
         i64::try_from(moment.ok()?.as_nanosecond().div_euclid(1_000_000)).ok()
@@ -117,7 +126,10 @@ impl Spelling {
 
 /// Reads the number of a day as spreadsheets count it, with the time as its fraction.
 pub(crate) fn read_serial(days: f64) -> Option<Spelling> {
-    let seconds = Some((days * 86_400.0).round() as i64).filter(|_| (61.0..2_958_466.0).contains(&days))?;
+    if !(61.0..2_958_466.0).contains(&days) {
+        return None;
+    }
+    let seconds = (days * 86_400.0).round() as i64;
     let local = jiff::civil::date(1899, 12, 30).at(0, 0, 0, 0).checked_add(SignedDuration::from_secs(seconds)).ok()?;
     let time = (seconds % 86_400 != 0).then(|| local.time());
     Some(Spelling { dates: [Some(local.date()); 3], time, may_begin_with_year: true, ..Spelling::default() })
@@ -205,7 +217,10 @@ fn position_of(word: &str, names: &[&str]) -> Option<i8> {
 }
 
 fn small(digits: &str) -> Option<i8> {
-    digits.parse().ok().filter(|_| digits.len() <= 2)
+    if digits.len() > 2 {
+        return None;
+    }
+    digits.parse().ok()
 }
 
 /// Two digits are a year from 1930 to 2029, as in spreadsheets.

@@ -54,7 +54,8 @@ fn id_of(value: &RawValue) -> Option<String> {
         Value::Number(_) => Some(value.get().to_owned()),
         other => {
             let is_wrapper = other.as_object().is_some_and(|object| object.len() == 1);
-            Some(other["$oid"].as_str().filter(|_| is_wrapper).map_or_else(|| other.to_string(), str::to_owned))
+            let wrapped = if is_wrapper { other["$oid"].as_str() } else { None };
+            Some(wrapped.map_or_else(|| other.to_string(), str::to_owned))
         }
     }
 }
@@ -85,12 +86,14 @@ impl<'a> Document<'a> {
                 ROUTING => document.routing = document.routing.or_else(|| id_of(value)),
                 _ if metadata::is_left_out(&name, is_hit) => document.left_out.push(name),
                 _ => {
-                    document.renamed.extend((name != SOURCE && metadata::is_special(&name)).then(|| name.clone()));
+                    if name != SOURCE && metadata::is_special(&name) {
+                        document.renamed.push(name.clone());
+                    }
                     kept.insert(metadata::usable_name(name), value);
                 }
             }
         }
-        let stored_routing = fields.get("fields").filter(|_| has_source).map(|stored| &stored[ROUTING]);
+        let stored_routing = if has_source { fields.get("fields").map(|stored| &stored[ROUTING]) } else { None };
         let routing = document.routing.or_else(|| stored_routing?.as_str().or(stored_routing?[0].as_str()).map(str::to_owned));
         let source = serde_json::to_string(&kept).map_err(|error| error.to_string())?;
         Ok(Self { fields: object(&source)?, source: Cow::Owned(source), routing, is_reshaped, ..document })

@@ -25,7 +25,10 @@ pub(crate) fn of_last_zero(column: &Column<'_>) -> Option<Question> {
         || tally.has_varied_fractions()
         || names::is_amount(column.name)
         || column.survey.reader.is_workbook();
-    let example = tally.padded.as_ref().filter(|_| !is_amount)?;
+    if is_amount {
+        return None;
+    }
+    let example = tally.padded.as_ref()?;
     Some(column.question(&format!("{example}, {LAST_ZERO}, but is read as a number"), [("type", format!("{}=double", column.name))]))
 }
 
@@ -50,7 +53,8 @@ fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
         (&tally.first, tally.dialling_codes == tally.values && !is_money, "whose plus may count, as in a dialling code"),
         (&tally.first, is_whole && tally.bracketed == tally.values, "which may be a label or a negative number"),
     ];
-    let reason = reasons.into_iter().find_map(|(example, applies, why)| Some((example.as_ref().filter(|_| applies)?, why)));
+    let mut applying = reasons.into_iter().filter(|(_, applies, _)| *applies);
+    let reason = applying.find_map(|(example, _, why)| Some((example.as_ref()?, why)));
     let Some((example, why)) = reason else { return column.mark().1 };
     Some(column.question(&format!("{example}, {why}"), [("type", format!("{}={field_type}", column.name))]))
 }
@@ -59,7 +63,11 @@ fn of_addresses(column: &Column<'_>) -> Option<Question> {
     let (tally, name) = (column.tally, column.name);
     let may_group = matches!(column.survey.reader.delimiter(), Some(b';' | b'\t')) || column.given_mark == Some(DecimalMark::Comma);
     let are_numbers = tally.numbers[DecimalMark::Comma as usize] == tally.values;
-    let first = tally.first.as_ref().filter(|_| are_numbers && (may_group || names::is_amount(name)) && !names::is_address(name))?;
+    let is_doubtful = are_numbers && (may_group || names::is_amount(name)) && !names::is_address(name);
+    if !is_doubtful {
+        return None;
+    }
+    let first = tally.first.as_ref()?;
     let choices = ["long", "ip"].map(|field_type| ("type", format!("{name}={field_type}")));
     Some(column.question(&format!("{first}, which may be a number or an IP address"), choices))
 }
@@ -68,7 +76,9 @@ fn of_dates(column: &Column<'_>) -> Option<Question> {
     let (tally, name) = (column.tally, column.name);
     let is_named = names::is_day(name) || names::is_event(name);
     // The name does not say of which calendar `25/12/2567` is, so it counts only where nothing is rewritten.
-    if let Some(date) = tally.unusual_year.as_ref().filter(|_| !is_named || tally.has_respelled_dates) {
+    if let Some(date) = &tally.unusual_year
+        && (!is_named || tally.has_respelled_dates)
+    {
         return Some(column.question(&format!("{date}, which may be a code or of another calendar"), [("type", format!("{name}=date"))]));
     }
     // Many different ratios would not all be days of the calendar.
@@ -89,8 +99,8 @@ fn of_dates(column: &Column<'_>) -> Option<Question> {
         Err(doubt) => return column.may_begin_with_year().then_some(doubt),
     };
     // What expires in `31` is unlikely to have done so in 1931.
-    match column.doubtful_century(order).filter(|_| column.given_format.is_none() && names::is_deadline(name)) {
-        Some(date) => Some(column.question(&format!("{date}, whose year would be before 1970"), [("type", format!("{name}=date"))])),
-        None => column.reversed_dots(),
+    match column.doubtful_century(order) {
+        Some(date) if column.given_format.is_none() && names::is_deadline(name) => Some(column.question(&format!("{date}, whose year would be before 1970"), [("type", format!("{name}=date"))])),
+        _ => column.reversed_dots(),
     }
 }

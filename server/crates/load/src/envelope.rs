@@ -225,7 +225,10 @@ impl Records {
     }
 
     pub(crate) fn header_warning(&self, file: &str) -> Option<Question> {
-        let first = shown(self.header.first().filter(|_| self.is_header_assumed)?);
+        if !self.is_header_assumed {
+            return None;
+        }
+        let first = shown(self.header.first()?);
         let text =
             format!("{file}: the row that begins with {first} is taken for the names of the columns; if it is data, add a row of names");
         Some(Question { text, choices: Vec::new() })

@@ -109,7 +109,11 @@ pub(crate) fn fill_in(mapping: &mut Map<String, Value>, properties: &Value, know
         } else if definition["properties"].is_object() && has_fields(known) && present.is_none_or(has_fields) {
             let mut object = present.and_then(Value::as_object).cloned().unwrap_or_default();
             let kind = (if known.is_null() { definition } else { known }).get("type");
-            object.extend(kind.filter(|_| !object.contains_key("type")).map(|kind| ("type".to_owned(), kind.clone())));
+            if let Some(kind) = kind
+                && !object.contains_key("type")
+            {
+                object.insert("type".to_owned(), kind.clone());
+            }
             if !matches!(known["dynamic"].as_str(), Some("strict" | "false")) {
                 fill_in(&mut object, &definition["properties"], known);
                 own.insert(name.clone(), object.into());

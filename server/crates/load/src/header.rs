@@ -57,7 +57,9 @@ pub(crate) fn find(rows: &[Row<'_>], known: &[String]) -> Start {
     let question = if let Some(upper) = table_among(&rows[..position]) {
         let text = format!("it has several tables, which begin in lines {} and {}", upper.line, row.line);
         Some(Question::new(text, choices([upper.line, row.line])))
-    } else if let Some(lower) = names_after_gap(&rows[position..]).filter(|_| verdict == Verdict::LikelyData) {
+    } else if verdict == Verdict::LikelyData
+        && let Some(lower) = names_after_gap(&rows[position..])
+    {
         let text = format!("{} in line {} may name the columns, or be data", shown(lower.text), lower.line);
         Some(Question::new(text, choices([lower.line, 0])))
     } else if position < full && is_header && !votes.is_header() && !rows[full].has_values() {

@@ -14,7 +14,10 @@ pub(crate) fn access_cells(line: &str) -> Option<Vec<Cow<'_, str>>> {
     let (who, rest) = line.split_once(" [")?;
     let (time, rest) = rest.split_once("] ").filter(|(time, _)| dates::read(time).is_some())?;
     let mut cells: Vec<&str> = who.splitn(3, ' ').chain([time]).collect();
-    let (request, rest) = quoted(rest).filter(|_| cells.len() == 4)?;
+    if cells.len() != 4 {
+        return None;
+    }
+    let (request, rest) = quoted(rest)?;
     match request.split(' ').collect::<Vec<_>>()[..] {
         [method, path, protocol] => cells.extend([method, path, protocol]),
         _ => cells.extend(["", request, ""]),

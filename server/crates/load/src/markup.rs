@@ -77,7 +77,9 @@ impl Markup {
         visit_elements(&mut archive, &path, &mut |name, element| match name {
             b"row" => {
                 line = number(element, "r").unwrap_or(line.saturating_add(1));
-                markup.hidden_rows.extend(is_hidden(element).then_some(line.saturating_sub(1)..line));
+                if is_hidden(element) {
+                    markup.hidden_rows.push(line.saturating_sub(1)..line);
+                }
             }
             b"col" if is_hidden(element) => {
                 let ends = number(element, "min").zip(number(element, "max"));
@@ -102,11 +104,15 @@ impl Markup {
             _ if !is_inside => {}
             b"table-column" => {
                 let columns = advance(&mut next_column, element, "number-columns-repeated");
-                markup.hidden_columns.extend(is_hidden(element).then_some(columns));
+                if is_hidden(element) {
+                    markup.hidden_columns.push(columns);
+                }
             }
             b"table-row" => {
                 let rows = advance(&mut next_row, element, "number-rows-repeated");
-                markup.hidden_rows.extend(is_hidden(element).then_some(rows));
+                if is_hidden(element) {
+                    markup.hidden_rows.push(rows);
+                }
                 next_cell = 0;
             }
             b"table-cell" | b"covered-table-cell" => {

@@ -186,8 +186,14 @@ impl Target<'_> {
             13 => "epoch_millis",
             _ => "epoch_second",
         };
-        let formats = [likely].into_iter().filter(|likely| *likely != epoch).chain([epoch]).filter(|_| self.converter.is_some());
-        Some(Question::new(warning.text, formats.map(|format| ("date-format", format!("{}={format}", self.column.name)))))
+        let mut formats = Vec::new();
+        if self.converter.is_some() {
+            if likely != epoch {
+                formats.push(likely);
+            }
+            formats.push(epoch);
+        }
+        Some(Question::new(warning.text, formats.into_iter().map(|format| ("date-format", format!("{}={format}", self.column.name)))))
     }
 
     fn of_points(&self) -> Option<Question> {

@@ -50,7 +50,10 @@ pub(crate) fn warning(column: &Column<'_>, field_type: &str, conversion: &Conver
     let name = column.name;
     // The server reads a number in a string of JSON.
     let is_table = !column.survey.reader.table.columns.is_empty();
-    let cell = column.tally.text.as_ref().filter(|_| is_table && !conversion.lenient.contains(name))?;
+    if !is_table || conversion.lenient.contains(name) {
+        return None;
+    }
+    let cell = column.tally.text.as_ref()?;
     let choices = match conversion.readings.get(name)? {
         Reading::Boolean => None,
         Reading::Whole(_) | Reading::Number(_) => Some(("ignore-malformed", name)),

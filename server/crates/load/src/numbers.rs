@@ -87,9 +87,13 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
         return None;
     }
     let mut json = String::with_capacity(text.len() + 2);
-    json.extend(is_negative.then_some('-'));
+    if is_negative {
+        json.push('-');
+    }
     json.extend(whole.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0'));
-    json.extend((json.len() == usize::from(is_negative)).then_some('0'));
+    if json.len() == usize::from(is_negative) {
+        json.push('0');
+    }
     let fraction = fraction.trim_end_matches('0');
     if !fraction.is_empty() {
         json.extend([".", fraction]);

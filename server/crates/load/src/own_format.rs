@@ -28,7 +28,10 @@ pub(crate) fn of(definition: &Value) -> Option<&str> {
 /// Returns the formats of a mapping by the paths of their fields.
 pub(crate) fn all(mapping: &Value, depth: usize) -> IndexMap<String, String> {
     let mut formats = IndexMap::new();
-    for (name, definition) in mapping["properties"].as_object().filter(|_| depth < DEPTH_MAX).into_iter().flatten() {
+    if depth >= DEPTH_MAX {
+        return formats;
+    }
+    for (name, definition) in mapping["properties"].as_object().into_iter().flatten() {
         budget::tick();
         formats.extend(of(definition).map(|format| (name.clone(), format.to_owned())));
         formats.extend(all(definition, depth + 1).into_iter().map(|(path, format)| (format!("{name}.{path}"), format)));

@@ -122,7 +122,7 @@ impl<'a> Sorter<'a> {
         let date = dates::read(text);
         let orders = Order::ALL.map(|order| date.as_ref().is_some_and(|date| date.can_be(order)));
         let is_local = date.as_ref().is_some_and(|date| date.local_time(Order::Year).is_some());
-        let iso = date.filter(|_| begins_like_iso(text)).and_then(|date| date.iso(Order::Year, None));
+        let iso = if begins_like_iso(text) { date.and_then(|date| date.iso(Order::Year, None)) } else { None };
         let is_kept = iso.is_some_and(|iso| changes::is_harmless(text, &iso));
         let others = [is_local, is_kept, text.is_empty() || is_missing(text), self.fits_given_format(name, text)];
         Outcomes { numbers, traits: (self.in_own_format(name, text).unwrap_or(0) << 8) | bits(orders.into_iter().chain(others)) }

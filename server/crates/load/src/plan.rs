@@ -107,10 +107,14 @@ impl Plan {
             plan.warnings.extend(survey.reader.table.units_warning(&survey.name));
             plan.warnings.extend(survey.reader.table.row_names_warning(&survey.name));
             plan.warnings.extend(survey.reader.body.warning(&survey.name));
-            plan.warnings.extend(survey.reader.body.title_warning(&survey.name).filter(|_| options.header_line.is_none()));
-            plan.warnings.extend(survey.reader.body.upper_header_warning(&survey.name).filter(|_| options.header_line.is_none()));
+            if options.header_line.is_none() {
+                plan.warnings.extend(survey.reader.body.title_warning(&survey.name));
+                plan.warnings.extend(survey.reader.body.upper_header_warning(&survey.name));
+            }
             plan.warnings.extend(survey.reader.records.header_warning(&survey.name));
-            plan.warnings.extend(survey.reader.records.other_records_warning(&survey.name).filter(|_| options.records.is_none()));
+            if options.records.is_none() {
+                plan.warnings.extend(survey.reader.records.other_records_warning(&survey.name));
+            }
             plan.warnings.extend(survey.reader.stray_quotes.warning(&survey.name));
             plan.warnings.extend(survey.reader.short_rows.warning(&survey.name));
             plan.warnings.extend(survey.reader.remarks.warning(&survey.name));
@@ -152,7 +156,10 @@ impl Plan {
 
 /// Returns the header of an export whose documents are stored as they are.
 fn header_of<'a>(survey: &'a Survey, options: &Options) -> Option<&'a ExportHeader> {
-    survey.reader.export.as_ref().filter(|_| !options.speaks_of_dates())
+    if options.speaks_of_dates() {
+        return None;
+    }
+    survey.reader.export.as_ref()
 }
 
 /// Whether a mapping leaves the types of new fields to the load.
@@ -264,7 +271,10 @@ impl<'a> Planner<'a> {
             (None, _) if prefixes(name).any(|parent| parent != name && takes_all(parent)) => return None,
             (None, Some(given)) => (given, "as given".to_owned()),
             (None, None) if !self.has_values(name) => {
-                let mark = columns.iter().find_map(|column| column.tally.missing_mark.as_ref()).filter(|_| !self.parents.contains(name))?;
+                if self.parents.contains(name) {
+                    return None;
+                }
+                let mark = columns.iter().find_map(|column| column.tally.missing_mark.as_ref())?;
                 ("text", format!("it has only what may mark a missing value, such as {mark}"))
             }
             (None, None) if self.parents.contains(name) || has_some_shapes(columns) => {
@@ -325,14 +335,18 @@ impl<'a> Planner<'a> {
             let doubt = Question::new(format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices);
             self.plan.questions.push(doubt);
         }
-        if let Some((format, unit)) = types::epoch_format(name, columns).filter(|_| matches!(field_type, "long" | "double")) {
+        if matches!(field_type, "long" | "double")
+            && let Some((format, unit)) = types::epoch_format(name, columns)
+        {
             let choices = [("date-format", format!("{name}={format}")), ("type", format!("{name}={field_type}"))];
             let text = format!("{} is loaded as {field_type}, but its numbers may be times, in {unit} since 1970", shown(name));
             self.plan.warnings.push(Question::new(text, choices));
         }
         let doubt = columns.iter().find_map(|column| doubts::find(column, field_type));
         let Some(mut doubt) = doubt else {
-            self.plan.warnings.extend(columns.iter().find_map(doubts::of_last_zero).filter(|_| field_type == "double"));
+            if field_type == "double" {
+                self.plan.warnings.extend(columns.iter().find_map(doubts::of_last_zero));
+            }
             return (field_type, note);
         };
         doubt.text.push_str(", so the field stays text");
@@ -472,11 +486,15 @@ impl<'a> Planner<'a> {
         let (name, is_whole) = (column.name, WHOLE_TYPES.contains(&field_type));
         let known = definition_of(self.destination.mapping, name);
         let is_lenient = known["ignore_malformed"] == true || definition_of(&self.plan.mappings, name)["ignore_malformed"] == true;
-        conversion.lenient.extend(is_lenient.then(|| name.to_owned()));
+        if is_lenient {
+            conversion.lenient.insert(name.to_owned());
+        }
         if is_whole || FRACTION_TYPES.contains(&field_type) {
             let is_imposed = !known.is_null() || self.given.contains_key(name);
-            let open_range = column.tally.open_range.as_ref().filter(|_| is_whole);
-            if let Some(code) = column.tally.code.as_ref().or(column.tally.section.as_ref()).or(open_range).filter(|_| !known.is_null()) {
+            let open_range = if is_whole { column.tally.open_range.as_ref() } else { None };
+            if !known.is_null()
+                && let Some(code) = column.tally.code.as_ref().or(column.tally.section.as_ref()).or(open_range)
+            {
                 self.warn(format!(
                     "{}: {code} is stored as a number, since {} is {field_type} in the index",
                     column.survey.name,

@@ -152,7 +152,9 @@ impl Reader {
             self.detect(Head { text: rest, is_whole: is_last, is_sheet: self.is_workbook() }, options)?;
         }
         let mut cells = Vec::new();
-        while let Some(format) = self.format.filter(|_| !rest.is_empty()) {
+        while !rest.is_empty()
+            && let Some(format) = self.format
+        {
             budget::spend(8);
             let line = self.lines_read.saturating_add(1);
             let step = match format {
@@ -186,7 +188,9 @@ impl Reader {
             (rest, self.lines_read) = (after, self.lines_read.saturating_add(lines));
         }
         let line = self.lines_read.saturating_add(1);
-        if let Some(what) = self.records.unclosed().filter(|_| is_last) {
+        if let Some(what) = self.records.unclosed()
+            && is_last
+        {
             let content = Err(format!("the {what} is not closed, so the file may be cut off"));
             take(Row { line, text: "", content, as_shown: Vec::new() });
         }
@@ -238,7 +242,7 @@ impl Reader {
         if head.is_whole && head.text.trim().is_empty() {
             return Err(Error::illegal_argument("the file is empty"));
         }
-        self.export = ExportHeader::read(head.text).filter(|_| matches!(options.format, None | Some(Format::Json | Format::Ndjson)));
+        self.export = if matches!(options.format, None | Some(Format::Json | Format::Ndjson)) { ExportHeader::read(head.text) } else { None };
         if self.export.is_some() {
             self.format = Some(Format::Ndjson);
             return Ok(());
@@ -256,7 +260,8 @@ impl Reader {
             }
             Format::Json | Format::Ndjson => {
                 let given = options.records.as_deref().map(|path| (Records::at(path), None));
-                let found = given.or_else(|| Records::detect(head.text, &self.known).filter(|_| options.format != Some(Format::Ndjson)));
+                let may_detect = options.format != Some(Format::Ndjson);
+                let found = given.or_else(|| if may_detect { Records::detect(head.text, &self.known) } else { None });
                 if let Some(found) = found {
                     ((self.records, question), format) = (found, Format::Json);
                 }
@@ -330,7 +335,9 @@ fn table_row<'a: 'b, 'b>(
         Split::Unclosed(length) => return Some((length, Some(Err("a quote is not closed".to_owned())))),
         Split::Row(length) => length,
     };
-    if let Some(skip) = rulers::kind_of(&text[..length]).filter(|_| !options.all_rows || line < table.first_line) {
+    if let Some(skip) = rulers::kind_of(&text[..length])
+        && (!options.all_rows || line < table.first_line)
+    {
         if skip == Skip::Note || cells.len() == table.columns.len() {
             body.add_skipped(line);
         }

@@ -108,7 +108,7 @@ impl Remarks {
             let column = column as usize;
             let Some(cell) = cells.get(column).filter(|cell| u64::from(row) + 1 == line && !cell.is_empty()) else { continue };
             let formatted = formatted.map(|(number, format)| (number, self.formats[format].as_str()));
-            let dropped = formatted.filter(|_| kind == ChangeKind::FormatDropped);
+            let dropped = if kind == ChangeKind::FormatDropped { formatted } else { None };
             let look = dropped.and_then(|(number, format)| CellFormat::look(format, number)).unwrap_or_default();
             self.columns.resize_with(self.columns.len().max(column + 1), ColumnRemarks::default);
             let own = &mut self.columns[column];

@@ -183,8 +183,10 @@ impl Survey {
             }
             Ok(Content::Action(action, metadata, source)) => {
                 self.ids.add(line, metadata.get(INDEX).and_then(Value::as_str), action_id(&metadata).as_deref());
-                let index = metadata.get("_index").and_then(Value::as_str).filter(|_| self.indices.len() < 2);
-                self.indices.extend(index.map(str::to_owned));
+                if self.indices.len() < 2 {
+                    let index = metadata.get("_index").and_then(Value::as_str);
+                    self.indices.extend(index.map(str::to_owned));
+                }
                 self.keep(line, text, as_shown, || Parts::Action);
                 let (_, mut fields) = source.unwrap_or_default();
                 if action == "update" {

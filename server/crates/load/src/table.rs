@@ -83,12 +83,12 @@ impl Table {
         let (names, data) = if start.is_header {
             table.header = first.cells.iter().map(|cell| cell.to_string()).collect();
             table.header[0] = table.header[0].trim_start_matches("# ").to_owned();
-            let second = below.split_first().filter(|_| !options.all_rows);
+            let second = if options.all_rows { None } else { below.split_first() };
             let verdict = second.map_or(SecondRow::Data, |(next, data)| units::judge(next, data));
-            table.doubtful_units = second.filter(|_| verdict == SecondRow::MaybeUnits).map(|(next, _)| next.line);
+            table.doubtful_units = if verdict == SecondRow::MaybeUnits { second.map(|(next, _)| next.line) } else { None };
             let may_go_on = header_line.is_none() && verdict != SecondRow::Units && table.repeats_a_name();
             table.lower_header = second.filter(|(next, data)| may_go_on && has_words_above_numbers(next, data)).map(|(next, _)| next.line);
-            let units = second.filter(|_| verdict == SecondRow::Units);
+            let units = if verdict == SecondRow::Units { second } else { None };
             (table.header_line, table.first_line) = (first.line, units.map_or(first, |(units, _)| units).next_line);
             let unnamed = has_row_names(first, below, delimiter).then(String::new);
             (unnamed.into_iter().chain(table.header.iter().cloned()).collect(), units.map_or(below, |(_, data)| data))

@@ -268,7 +268,7 @@ impl Tally {
                 _ => {}
             }
         }
-        let reversed = spelling.with_short_year(Order::Year).filter(|_| spelling.has_dots && !spelling.fits(Order::Year));
+        let reversed = if spelling.has_dots && !spelling.fits(Order::Year) { spelling.with_short_year(Order::Year) } else { None };
         if let Some(date) = reversed {
             self.reversible_dates += 1;
             self.reversible[0] |= 1_u32 << (date.year() % 100 % 32);

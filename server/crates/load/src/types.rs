@@ -49,7 +49,8 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
     if count < values {
         let mut written = columns.iter().flat_map(|column| &column.tally.patterns).map(|pattern| pattern.example.1.as_str());
         let misfit = example(|tally| &tally.text).and_then(|text| Some((text, written.find(|value| text.starts_with(&shown(value)))?)));
-        match misfit.filter(|_| count > 0 && matches!(field_type, "long" | "double" | "ip")) {
+        let misfit = if count > 0 && matches!(field_type, "long" | "double" | "ip") { misfit } else { None };
+        match misfit {
             Some((text, value))
                 if value.split('.').count() == 4 && value.split('.').all(|part| part.len() < 4 && numbers::is_digits(part)) =>
             {
@@ -72,20 +73,28 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
     let currency = columns.iter().find_map(|column| column.tally.currency);
     let in_other_currency = columns.iter().find(|column| column.tally.currency.is_some_and(|own| Some(own) != currency));
     let code = match field_type {
-        "long" | "double" => example(|tally| &tally.code)
-            .or(in_other_currency.and_then(|column| column.tally.first.as_deref()))
-            .or(example(|tally| &tally.section).filter(|_| !names::is_amount(name)))
-            .or(first.filter(|_| !has_fractions && names::is_dialled(name) && columns.iter().any(|column| column.tally.has_dialling)))
-            .or(example(|tally| &tally.rounded).filter(|_| names::is_identifier(name)))
-            .or(example(|tally| &tally.bare_exponent).filter(|_| !has_fractions || !has_written_fractions))
-            .or(first.filter(|_| is_code && columns.iter().any(|column| column.tally.has_respellings))),
+        "long" | "double" => {
+            let is_dialled = !has_fractions && names::is_dialled(name) && columns.iter().any(|column| column.tally.has_dialling);
+            let is_respelled_code = is_code && columns.iter().any(|column| column.tally.has_respellings);
+            // Each example, and whether it counts for this field.
+            let examples = [
+                (example(|tally| &tally.code), true),
+                (in_other_currency.and_then(|column| column.tally.first.as_deref()), true),
+                (example(|tally| &tally.section), !names::is_amount(name)),
+                (first, is_dialled),
+                (example(|tally| &tally.rounded), names::is_identifier(name)),
+                (example(|tally| &tally.bare_exponent), !has_fractions || !has_written_fractions),
+                (first, is_respelled_code),
+            ];
+            examples.into_iter().filter(|(_, counts)| *counts).find_map(|(example, _)| example)
+        }
         "date" => {
             let is_said =
                 is_day || columns.iter().all(|column| column.given_format.is_some_and(|format| !format.to_lowercase().contains("yyyy")));
             let is_doubtful = total(|tally| tally.doubtful_dates) == values;
-            first.filter(|_| is_version || (is_doubtful && (is_code || !is_said)))
+            if is_version || (is_doubtful && (is_code || !is_said)) { first } else { None }
         }
-        "ip" => first.filter(|_| is_code),
+        "ip" if is_code => first,
         _ => None,
     };
     let lacks_formats = columns.iter().any(|column| column.survey.reader.remarks.lacks_formats);

@@ -45,7 +45,9 @@ fn is_in(list: &str, word: &str) -> bool {
 pub(crate) fn split(name: &str) -> Vec<String> {
     let (mut spaced, mut follows_small) = (String::new(), false);
     for letter in name.chars() {
-        spaced.extend((follows_small && letter.is_uppercase()).then_some(' '));
+        if follows_small && letter.is_uppercase() {
+            spaced.push(' ');
+        }
         spaced.extend(letter.to_lowercase());
         follows_small = letter.is_lowercase();
     }

@@ -74,7 +74,8 @@ fn expand_dotted_names(fields: &Value) -> Value {
     for (name, field) in fields {
         let name = name.trim_end_matches('.');
         let dotted = name.split_once('.').filter(|(first, rest)| !first.is_empty() && !rest.is_empty());
-        match dotted.filter(|_| name.matches('.').count() <= DOTS_MAX) {
+        let dotted = if name.matches('.').count() <= DOTS_MAX { dotted } else { None };
+        match dotted {
             Some((first, rest)) => {
                 let mut inner = Map::new();
                 inner.insert(rest.to_owned(), field.clone());

@@ -1,6 +1,6 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
-use super::{Dynamic, FieldType, LeafField, Mapping, Node, disable_objects};
+use super::{Dynamic, FieldType, disable_objects};
 use serde_json::Value;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 
@@ -76,26 +76,10 @@ pub fn plugin_analyzers(body: &Value) -> Vec<&'static str> {
     PLUGIN_ANALYZERS.into_iter().filter(is_named).collect()
 }
 
-impl Mapping {
-    /// As [`level_12_feature`]. Every pull of an older follower asks this, so only a mapping that has such a part is rendered.
-    pub fn level_12_feature(&self) -> Option<String> {
-        let is_new = |leaf: &LeafField| {
-            leaf.field_type == FieldType::Version || LEVEL_12_PARAMETERS.iter().any(|name| leaf.parameters.contains_key(*name))
-        };
-        let mut has_feature = self.leaves.iter().any(is_new);
-        let mut pending = vec![&self.root];
-        while let Some(object) = pending.pop() {
-            has_feature |= object.disable_objects.is_some() || object.dynamic == Some(Dynamic::FalseAllowTemplates);
-            pending.extend(object.children.values().filter_map(|child| if let Node::Object(inner) = child { Some(inner) } else { None }));
-        }
-        if has_feature { level_12_feature(&self.to_json()) } else { None }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::MappingRules;
+    use crate::{Mapping, MappingRules};
     use serde_json::json;
 
     #[test]

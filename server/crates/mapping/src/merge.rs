@@ -131,7 +131,9 @@ impl Mapping {
         if routing && own.routing_required != new.routing_required {
             conflicts.push(("_routing", "required", own.routing_required.to_string(), new.routing_required.to_string()));
         }
-        if let Some((field, _, _, _)) = conflicts.first().filter(|_| !is_new) {
+        if !is_new
+            && let Some((field, _, _, _)) = conflicts.first()
+        {
             let lines: String = conflicts
                 .iter()
                 .filter(|(other, ..)| other == field)

@@ -38,7 +38,9 @@ impl Mapping {
     }
 
     fn mark(&self, field: &FieldNode, keeps: &dyn Fn(&LeafField) -> bool, kept: &mut [bool]) {
-        if let Some(mark) = kept.get_mut(field.leaf as usize).filter(|_| self.leaf(field.leaf).is_some_and(keeps)) {
+        if let Some(mark) = kept.get_mut(field.leaf as usize)
+            && self.leaf(field.leaf).is_some_and(keeps)
+        {
             *mark = true;
             field.fields.values().for_each(|inner| self.mark(inner, keeps, kept));
         }

@@ -23,8 +23,12 @@ pub(crate) fn read_parameter(
         Kind::ExplicitBool(_) if field_type.is_spatial() => Some(named_bool(value, &format!("{field}.{}", parameter.name))?.into()),
         Kind::ExplicitBool(_) => Some(plain_bool(value)?.into()),
         Kind::Int(default) | Kind::ExplicitInt(default) => {
-            let without_fraction =
-                || -> Option<i64> { value.to_string().strip_suffix(".0").filter(|_| !rules.is_for_command)?.parse().ok() };
+            let without_fraction = || -> Option<i64> {
+                if rules.is_for_command {
+                    return None;
+                }
+                value.to_string().strip_suffix(".0")?.parse().ok()
+            };
             let number = match value {
                 Value::Number(number) => match number.as_i64().or_else(without_fraction) {
                     Some(number) => number,
@@ -154,7 +158,10 @@ fn read_meta(value: &Value, field: &str) -> Result<Option<Value>> {
             }
         }
     }
-    Ok(Some(sorted(value)).filter(|_| !fields.is_empty()))
+    if fields.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(sorted(value)))
 }
 
 /// Reads an object that may contain only the `known` numbers, and fills in their defaults.

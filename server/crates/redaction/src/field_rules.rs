@@ -26,7 +26,7 @@ struct Pattern {
 impl Pattern {
     fn parse(text: &str) -> Result<Self> {
         let regex = between_slashes(text).map(JavaRegex::whole).transpose()?;
-        let beginning = text.split(['*', '?']).next().filter(|_| regex.is_none()).unwrap_or_default();
+        let beginning = if regex.is_none() { text.split(['*', '?']).next().unwrap_or_default() } else { "" };
         Ok(Pattern { beginning: beginning.to_owned(), text: text.to_owned(), regex })
     }
 
@@ -184,7 +184,7 @@ impl FieldRules {
                 has_content || (is_shown && !is_emptied)
             }
             NodeValue::Text(text) => {
-                if let Some(mask) = self.mask(path).filter(|_| is_shown) {
+                if is_shown && let Some(mask) = self.mask(path) {
                     *text = mask.apply(text).into();
                 }
                 is_shown

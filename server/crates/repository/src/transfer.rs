@@ -111,7 +111,9 @@ impl Repository {
             let is_new = known.is_none();
             let key = known.unwrap_or_else(|| format!("{folder}file-{}", random_text_id()));
             let file = StoredFile { name, length, crc32, key };
-            new.extend(is_new.then(|| file.clone()));
+            if is_new {
+                new.push(file.clone());
+            }
             files.push(file);
         }
         {

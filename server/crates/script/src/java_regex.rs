@@ -84,7 +84,10 @@ impl JavaRegex {
 
     /// Returns the program that searches `text`.
     pub(crate) fn program(&self, text: &str) -> &Program {
-        self.terminated.as_ref().filter(|_| text.ends_with(LINE_TERMINATORS)).unwrap_or(&self.usual)
+        match &self.terminated {
+            Some(terminated) if text.ends_with(LINE_TERMINATORS) => terminated,
+            _ => &self.usual,
+        }
     }
 
     /// Compiles an expression that must match the whole text.
@@ -240,7 +243,9 @@ fn translate(pattern: &str, mut unicode_classes: bool, end: &str) -> String {
         match letter {
             '(' if depth == 0 => match inline_flags(&mut letters) {
                 Some((flags, closing)) => {
-                    outside.extend((closing == ':').then_some(unicode_classes));
+                    if closing == ':' {
+                        outside.push(unicode_classes);
+                    }
                     let (on, off) = flags.split_once('-').unwrap_or((&flags, ""));
                     unicode_classes = (unicode_classes || on.contains('U')) && !off.contains('U');
                     // Java's `U`, `u` and `d` mean other things, or nothing, to the libraries.

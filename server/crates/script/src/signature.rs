@@ -23,8 +23,12 @@ impl ScriptContext {
         };
         let mut variables: Vec<_> = self.variables.iter().map(|name| (*name, type_of(*name))).collect();
         variables.push(("params", MAP));
-        variables.extend((self.access >= Access::Fields).then_some(("doc", MAP)));
-        variables.extend((self.access >= Access::Score).then_some(("_score", "double")));
+        if self.access >= Access::Fields {
+            variables.push(("doc", MAP));
+        }
+        if self.access >= Access::Score {
+            variables.push(("_score", "double"));
+        }
         variables
     }
 }

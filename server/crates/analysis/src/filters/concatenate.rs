@@ -73,7 +73,10 @@ impl Expander for Paths<'_> {
         }
         paths.sort();
         paths.dedup_by(|a, b| a.0 == b.0);
-        for (number, (text, _)) in paths.into_iter().enumerate().filter(|_| !self.words.is_empty()) {
+        if self.words.is_empty() {
+            paths.clear();
+        }
+        for (number, (text, _)) in paths.into_iter().enumerate() {
             out.push_back(Word { text, increment: usize::from(number == 0), end: end.offset, ..Word::default() });
         }
     }

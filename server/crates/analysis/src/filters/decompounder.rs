@@ -53,7 +53,8 @@ impl Expander for &Decompounder {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let bounds: Vec<usize> = word.text.char_indices().map(|(at, _)| at).chain([word.text.len()]).collect();
         out.push_back(word.clone());
-        for start in (0..bounds.len()).filter(|_| bounds.len() > self.word_size_min) {
+        let start_count = if bounds.len() > self.word_size_min { bounds.len() } else { 0 };
+        for start in 0..start_count {
             budget::spend(self.subword_size_max);
             let parts = (self.subword_size_min..=self.subword_size_max)
                 .map_while(|size| Some(&word.text[bounds[start]..*bounds.get(start + size)?]));

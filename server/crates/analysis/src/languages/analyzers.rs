@@ -153,7 +153,7 @@ pub(crate) fn snowball_filters(section: &Section<'_>) -> Result<Vec<Filter>> {
         "French" => "french",
         _ => "none",
     };
-    let possessive = named("possessive_english").filter(|_| matches!(language, "English" | "Porter" | "Lovins")).map(stemming);
+    let possessive = if matches!(language, "English" | "Porter" | "Lovins") { named("possessive_english").map(stemming) } else { None };
     let lowercase = Filter::word(if language == "Turkish" { Lowercase::Turkish } else { Lowercase::Plain });
     let stop = analyzer_stop(section, stop_words(section, list)?);
     Ok(possessive.into_iter().chain([lowercase, stop]).chain(super::filter("snowball", section)?).collect())

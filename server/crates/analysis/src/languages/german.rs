@@ -32,7 +32,9 @@ pub(super) fn stem(word: &mut String) {
         }
     }
     // A participle whose stem begins with `ge` itself.
-    if let Some(at) = word.find("gege").filter(|_| word.chars().count() > 4) {
+    if word.chars().count() > 4
+        && let Some(at) = word.find("gege")
+    {
         word.replace_range(at..at + 2, "");
     }
 }

@@ -179,7 +179,9 @@ fn singular(word: &str) -> Option<String> {
 
 fn infinitive(word: &str, ending: &str) -> Option<String> {
     let stem = word.strip_suffix(ending)?;
-    if let Some(stem) = stem.strip_suffix('i').filter(|_| ending == "ed") {
+    if ending == "ed"
+        && let Some(stem) = stem.strip_suffix('i')
+    {
         return headword(stem, &["ie", "y"]).or_else(|| (stem.len() > 1).then(|| format!("{stem}y")));
     }
     let letters = stem.as_bytes();

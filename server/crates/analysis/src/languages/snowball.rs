@@ -82,7 +82,8 @@ fn german(word: &mut String) {
             'u' if before != 'q' && !is_vowel(before) => Some('ü'),
             _ => None,
         };
-        let umlaut = umlaut.filter(|_| letters.next_if_eq(&'e').is_some());
+        let is_umlaut = umlaut.is_some() && letters.next_if_eq(&'e').is_some();
+        let umlaut = if is_umlaut { umlaut } else { None };
         before = if umlaut.is_some() { 'e' } else { letter };
         umlauts.push(umlaut.unwrap_or(letter));
     }

@@ -35,7 +35,7 @@ fn column(features: &str, number: usize) -> Option<&str> {
 
 /// The tag of the first part of a Korean entry.
 pub(super) fn first_korean_tag(features: &str) -> &str {
-    let of_part = column(features, KOREAN_FIRST_TAG).filter(|_| column(features, KOREAN_TYPE) != Some("Compound"));
+    let of_part = if column(features, KOREAN_TYPE) != Some("Compound") { column(features, KOREAN_FIRST_TAG) } else { None };
     of_part.or_else(|| column(features, 0)).unwrap_or("UNKNOWN")
 }
 
@@ -60,12 +60,18 @@ impl Morpheme {
     }
 
     pub(super) fn base_form(&self) -> Option<&str> {
-        self.column(BASE_FORM).filter(|_| !self.is_korean && !self.is_plain)
+        if self.is_korean || self.is_plain {
+            return None;
+        }
+        self.column(BASE_FORM)
     }
 
     pub(super) fn reading(&self) -> Option<&str> {
         if self.is_korean {
-            return self.column(KOREAN_READING).filter(|_| !self.is_plain && self.korean_type().is_none());
+            if self.is_plain || self.korean_type().is_some() {
+                return None;
+            }
+            return self.column(KOREAN_READING);
         }
         self.column(READING)
     }

@@ -106,7 +106,9 @@ fn ends_of_words(run: &str) -> Vec<usize> {
         open.extend(ends.into_iter().map(|end| (at + end, Step { from: at, is_end: true })));
     };
     let mut ends = vec![run.len()];
-    while let Some(way) = ways.get(&last).filter(|_| last > 0) {
+    while last > 0
+        && let Some(way) = ways.get(&last)
+    {
         if way.is_end {
             ends.push(last);
         }

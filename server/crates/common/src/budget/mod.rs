@@ -85,7 +85,9 @@ impl Current {
     fn charge(&mut self) {
         let now = heap::of_thread();
         let grown = now.wrapping_sub(std::mem::replace(&mut self.charged_at, now));
-        if let Some(account) = self.budget.account.as_ref().filter(|_| grown != 0) {
+        if grown != 0
+            && let Some(account) = &self.budget.account
+        {
             account.add(grown);
         }
     }

@@ -41,7 +41,10 @@ pub fn guard<T>(mut future: impl Future<Output = Result<T>> + Unpin) -> impl Fut
 /// # Errors
 /// `future` fails or is stopped.
 pub async fn cancel_after<T>(interval: Duration, mut future: impl Future<Output = Result<T>> + Unpin) -> Result<T> {
-    let Some(at) = clock::now().checked_add(interval).filter(|_| interval <= INTERVAL_MAX) else { return future.await };
+    if interval > INTERVAL_MAX {
+        return future.await;
+    }
+    let Some(at) = clock::now().checked_add(interval) else { return future.await };
     let cancellation = Some((at, interval));
     let watched = poll_fn(move |context| {
         let mut budget = Budget::current();

@@ -39,7 +39,10 @@ impl Step {
 
     /// Runs `work` on this thread. A tick stops it when the time is used up. Within another step, it is a part of that one.
     pub fn run<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        let limit = super::limits().and_then(|limits| limits.step).filter(|_| RUNNING.get().is_none());
+        if RUNNING.get().is_some() {
+            return work();
+        }
+        let limit = super::limits().and_then(|limits| limits.step);
         let Some(limit) = limit else { return work() };
         let end = clock::thread_cpu_time().saturating_add(self.left.unwrap_or(limit));
         RUNNING.set(Some(Running { what: self.what, limit, end }));

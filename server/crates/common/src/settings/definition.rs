@@ -210,7 +210,10 @@ impl Definition {
                 within(key, text, value, (min, units::parse_bytes(min, key)?), (max, units::parse_bytes(max, key)?))
             }
             SettingKind::Memory => units::parse_memory(text, key, 0).map(|_| ()),
-            SettingKind::Replicas => replicas(key, text).map(drop),
+            SettingKind::Replicas => {
+                replicas(key, text)?;
+                Ok(())
+            }
             SettingKind::OneOf(allowed) => {
                 if allowed.iter().any(|word| word.eq_ignore_ascii_case(text)) {
                     Ok(())

@@ -72,7 +72,8 @@ impl AllowedOrigins {
 /// Validates the value if `key` is one of these settings.
 pub(super) fn check(key: &str, value: &SettingValue) -> Result<()> {
     if key == CORS_ALLOW_ORIGIN.key {
-        return AllowedOrigins::parse(value.text().unwrap_or_default()).map(drop);
+        AllowedOrigins::parse(value.text().unwrap_or_default())?;
+        return Ok(());
     }
     if key != CONSOLE_CLUSTERS.key && key != CONSOLE_DEMO_URL.key {
         return Ok(());

@@ -17,7 +17,8 @@ impl SegmentFiles {
     /// The reader has these files mapped already, except those of vectors, so this does not go to the disk.
     pub(super) fn of(segment: &SegmentReader) -> Self {
         let has_vectors = !segment.index().custom_plugins().is_empty();
-        let extensions = EXTENSIONS.into_iter().chain(vectors::EXTENSIONS.into_iter().filter(|_| has_vectors));
+        let vector_extensions: &[&str] = if has_vectors { &vectors::EXTENSIONS } else { &[] };
+        let extensions = EXTENSIONS.into_iter().chain(vector_extensions.iter().copied());
         SegmentFiles(extensions.map(|extension| (extension, segment.open_read(SegmentComponent::Custom(extension.to_owned())))).collect())
     }
 

@@ -355,7 +355,9 @@ impl Packed {
         let (head, data) = self.block(first_row / BLOCK);
         let places = (first_row % BLOCK..BLOCK).zip(into);
         // Most blocks have no slope, and are followed by enough data to read each value from a whole word.
-        if let Some(padded) = data.get(..head.bytes().len() + size_of::<u64>()).filter(|_| head.slope == 0) {
+        if head.slope == 0
+            && let Some(padded) = data.get(..head.bytes().len() + size_of::<u64>())
+        {
             let (bits, mask, least, divisor) = (usize::from(head.bits), mask(head.bits), self.number(head.intercept), self.divisor);
             for (at, to) in places {
                 let word = padded[at.wrapping_mul(bits) / 8..].first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));

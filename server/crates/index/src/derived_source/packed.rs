@@ -121,7 +121,10 @@ pub(super) fn print(layout: &[u8], floats: &[f32], text: &mut Vec<u8>) -> Option
         }
         style.print(*float, text);
     }
-    (crc32fast::hash(&text[start..]) == u32::from_le_bytes(*checksum)).then_some(())
+    if crc32fast::hash(&text[start..]) != u32::from_le_bytes(*checksum) {
+        return None;
+    }
+    Some(())
 }
 
 /// Appends the text of the vector with this reference and this layout.

@@ -75,7 +75,8 @@ impl LazyDictionary {
     }
 
     pub(super) fn verify_whole(&self) -> io::Result<()> {
-        self.whole.read_all().map(drop)
+        self.whole.read_all()?;
+        Ok(())
     }
 
     #[inline]

@@ -90,7 +90,9 @@ impl Appender {
             return None;
         }
         let field = self.field(own, field_type);
-        self.escaped.extend(is_escaped.then(|| (field, name.to_owned())));
+        if is_escaped {
+            self.escaped.insert(field, name.to_owned());
+        }
         Some(field)
     }
 

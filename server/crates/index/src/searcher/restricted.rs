@@ -194,7 +194,10 @@ impl ShardSearcher {
     /// As [`Self::stored`].
     pub fn stored_in_order(&self, address: DocAddress, scan: &mut StoredScan) -> Result<StoredDocument> {
         let is_hidden = self.hides(self.searcher.segment_reader(address.segment_ord), address.doc_id);
-        let Some(store) = self.views[address.segment_ord as usize].doc_store()?.filter(|_| !is_hidden) else { return self.stored(address) };
+        if is_hidden {
+            return self.stored(address);
+        }
+        let Some(store) = self.views[address.segment_ord as usize].doc_store()? else { return self.stored(address) };
         let document = store.get_in_order(address, scan).map_err(failed)?;
         let source_bytes = |document: &StoredDocument| document.bytes(self.schema.source()).map_or(0, <[u8]>::len);
         let stored_bytes = source_bytes(&document);

@@ -34,7 +34,9 @@ impl ShardSearcher {
             let index = segment.inverted_index(term.field()).map_err(failed)?;
             let Some(mut postings) = index.read_postings(term, IndexRecordOption::Basic)? else { continue };
             while postings.doc() != TERMINATED {
-                found.extend((!segment.is_deleted(postings.doc())).then(|| DocAddress::new(ordinal, postings.doc())));
+                if !segment.is_deleted(postings.doc()) {
+                    found.push(DocAddress::new(ordinal, postings.doc()));
+                }
                 postings.advance();
             }
         }

@@ -271,7 +271,10 @@ impl FieldTerms {
             let (docs, ordinals): (Vec<DocId>, Vec<u64>) = values.unzip();
             columns.add_terms(entry, &docs, &ordinals, texts())?;
         }
-        let Some(record) = self.purpose.postings().filter(|_| self.tokens > 0) else { return Ok(()) };
+        if self.tokens == 0 {
+            return Ok(());
+        }
+        let Some(record) = self.purpose.postings() else { return Ok(()) };
         let groups = Groups::of(pieces.iter().flatten().copied(), self.terms.len());
         drop(pieces);
         let mut to = files.field(field, record, self.tokens)?;

@@ -38,7 +38,9 @@ pub(super) fn build_in_parts(
         let kept = base.and_then(|base| base.old_ordinal(node).map(|old| base.graph.top_level(old)));
         upper_lists += kept.unwrap_or_else(|| random_level(node, points.info.m));
         upper_starts.push(upper_lists as u32);
-        pending.extend(kept.is_none().then_some(node));
+        if kept.is_none() {
+            pending.push(node);
+        }
     }
     let link_count = (2 * points.count() + upper_lists) * points.info.m;
     // The spare capacity is for the other words, so that the links need not be copied.

@@ -216,7 +216,10 @@ impl SegmentVectors {
 }
 
 fn read_codes(info: FieldInfo, section: &LazyBytes, count: usize) -> io::Result<Option<(Arc<Quantizer>, LazyBytes)>> {
-    let Some(quantization) = info.quantization().filter(|_| section.len() >= info.row_bytes()) else { return Ok(None) };
+    let Some(quantization) = info.quantization() else { return Ok(None) };
+    if section.len() < info.row_bytes() {
+        return Ok(None);
+    }
     let centroid: &[f32] = bytemuck::cast_slice(section.read(0..info.row_bytes())?);
     let quantizer = Quantizer::new(info.space, quantization, centroid.to_vec());
     let codes = section.slice(info.row_bytes()..section.len());

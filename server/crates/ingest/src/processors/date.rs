@@ -24,7 +24,7 @@ pub(super) fn date(config: &mut Config<'_>) -> Result<Change> {
     change(move |document| {
         let Parsed { moment, zone, zone_in_text, .. } = parser.parse(document, &field)?;
         // As in OpenSearch, the result is in UTC if `timezone` is, and otherwise in the zone that the text names.
-        let zone = zone_in_text.filter(|_| !is_utc(&zone)).unwrap_or(zone);
+        let zone = if is_utc(&zone) { zone } else { zone_in_text.unwrap_or(zone) };
         document.set(&target, if is_utc(&zone) { output.print_moment(moment) } else { output.print_moment_in(moment, &zone) }.into())
     })
 }

@@ -167,7 +167,8 @@ pub(crate) fn database_file(options: &Json) -> &str {
 
 /// Checks that a database can be used on this node.
 pub(crate) fn require_database(name: &str) -> Result<()> {
-    database(name).map(drop)
+    database(name)?;
+    Ok(())
 }
 
 fn database(name: &str) -> Result<Arc<Database>> {
@@ -186,7 +187,10 @@ fn refreshed(name: &str, known: Option<(Arc<Database>, Version)>) -> Result<(Arc
     let missing =
         || fail(format!("database file [{name}] doesn't exist; put it into the folder [ingest-geoip] of each node's configuration"));
     let hangs = |error: std::io::Error| Error::FileHangs { reason: format!("database file [{name}] cannot be read: {error}") };
-    let Some(file) = config_file(&format!("ingest-geoip/{name}")).filter(|_| name.ends_with(".mmdb") && !name.contains('/')) else {
+    if !name.ends_with(".mmdb") || name.contains('/') {
+        return missing();
+    }
+    let Some(file) = config_file(&format!("ingest-geoip/{name}")) else {
         return missing();
     };
     let version = match bounded_fs::inspect(&file, |file| Ok((fs::file_len(file)?, fs::modified_millis(file)?))) {
@@ -239,7 +243,9 @@ fn look_up(database: &Database, text: &str, wanted: Option<&[String]>) -> Result
             "organization_name" => json!(record.autonomous_system_organization),
             _ => json!(found.network().map_err(damaged)?.to_string()),
         };
-        place.extend((!value.is_null()).then(|| (property.to_owned(), value)));
+        if !value.is_null() {
+            place.insert(property.to_owned(), value);
+        }
     }
     Ok(if place.is_empty() { Json::Null } else { Json::Object(place) })
 }

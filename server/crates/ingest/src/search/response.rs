@@ -102,11 +102,13 @@ fn rerank(config: &mut Config<'_>) -> Result<Step<Hits>> {
         for ((_, hit), score) in hits.iter_mut().zip(scores) {
             let before = Value::from_json(&serde_json::json!(hit.score.replace(score)));
             edit_source(hit, shared, &|source| {
-                if let Some(parent) = parent_in(source).filter(|_| removes_field) {
+                if let Some(parent) = parent_in(source)
+                    && removes_field
+                {
                     parent.remove_entry(name);
                 }
                 let kept = previous.as_ref().map(|key| source.set_entry(key, before.clone())).transpose()?;
-                Ok(kept.or(removes_field.then_some(())))
+                Ok(if removes_field { Some(()) } else { kept })
             })?;
         }
         hits.sort_by(|(_, a), (_, b)| b.score.unwrap_or_default().total_cmp(&a.score.unwrap_or_default()));

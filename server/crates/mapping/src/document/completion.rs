@@ -15,7 +15,10 @@ impl Reader<'_> {
         let inputs = read_completion(value, (array_depth == 0).then_some(&*leaf.path))?;
         let is_multi_field = || self.mapping.multi_field_parent(&leaf.path).is_some();
         // A multi-field need not have the contexts of its parent.
-        let given = value.get("contexts").filter(|_| !leaf.options().contexts.is_empty() || !is_multi_field());
+        let given = match value.get("contexts") {
+            Some(_) if leaf.options().contexts.is_empty() && is_multi_field() => None,
+            given => given,
+        };
         let contexts = given.map(|given| read_contexts(given, leaf)).transpose()?.unwrap_or_default();
         check_entries(leaf, inputs.len() * contexts.len())?;
         for (input, weight) in inputs {

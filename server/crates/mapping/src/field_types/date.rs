@@ -217,7 +217,7 @@ impl DateFormat {
             ([Alternative::OptionalTime { .. }], None) => format!("Text '{text}' could not be parsed at index 0"),
             _ => "Failed to parse with all enclosed parsers".to_owned(),
         };
-        let behind = last.filter(|_| self.alternatives.len() == 1).map(|reason| Box::new(Error::DateTime { reason }));
+        let behind = if self.alternatives.len() == 1 { last.map(|reason| Box::new(Error::DateTime { reason })) } else { None };
         Err(Error::IllegalArgument {
             reason: format!("failed to parse date field [{text}] with format [{}]", self.name),
             cause: Some(Box::new(Error::DateTimeParse { reason: detail, cause: behind })),

@@ -235,7 +235,8 @@ fn from_text(text: &str, ignore_z: bool) -> Result<GeoPoint> {
 fn from_wkt(text: &str, ignore_z: bool) -> Result<GeoPoint> {
     let invalid = |cause: Error| Error::Parse { reason: "Invalid WKT format".to_owned(), cause: Some(Box::new(cause)) };
     let malformed = || invalid(Error::illegal_argument(format!("expected a point but found [{text}]")));
-    let rest = text.trim().get(5..).filter(|_| text.trim().get(..5).is_some_and(|word| word.eq_ignore_ascii_case("point")));
+    let is_point = text.trim().get(..5).is_some_and(|word| word.eq_ignore_ascii_case("point"));
+    let rest = if is_point { text.trim().get(5..) } else { None };
     let inner = rest.and_then(|rest| rest.trim().strip_prefix('(')?.strip_suffix(')')).ok_or_else(malformed)?;
     let numbers: Option<Vec<f64>> = inner.split_whitespace().inspect(|_| budget::tick()).map(java_parse_double).collect();
     let (longitude, latitude, z) = match numbers.as_deref() {
@@ -243,7 +244,9 @@ fn from_wkt(text: &str, ignore_z: bool) -> Result<GeoPoint> {
         Some([longitude, latitude, z]) => (*longitude, *latitude, Some(*z)),
         _ => return Err(malformed()),
     };
-    if let Some(z) = z.filter(|_| !ignore_z) {
+    if !ignore_z
+        && let Some(z) = z
+    {
         let reason = format!("found Z value [{}] but [ignore_z_value] parameter is [false]", java_double(z));
         return Err(invalid(Error::illegal_argument(reason)));
     }

@@ -12,7 +12,10 @@ fn exact_integer(number: f64) -> Option<i64> {
 
 /// Rewrites a whole number that has a fraction or an exponent as an integer. Any other text stays as it is.
 pub fn plain_integer(text: &str) -> Cow<'_, str> {
-    let integer = text.parse::<f64>().ok().filter(|_| text.contains(['.', 'e', 'E'])).and_then(exact_integer);
+    if !text.contains(['.', 'e', 'E']) {
+        return Cow::Borrowed(text);
+    }
+    let integer = text.parse::<f64>().ok().and_then(exact_integer);
     integer.map_or(Cow::Borrowed(text), |integer| Cow::Owned(integer.to_string()))
 }
 

@@ -72,7 +72,9 @@ impl GeometryOptions {
     pub const LENIENT: Self = GeometryOptions { coerce: true, ignore_z: true, is_clockwise: false, accepts_crossings: true };
 
     fn position(self, x: f64, y: f64, z: Option<f64>) -> Result<Position> {
-        if let Some(z) = z.filter(|_| !self.ignore_z) {
+        if !self.ignore_z
+            && let Some(z) = z
+        {
             return Err(Error::illegal_argument(format!("found Z value [{}] but [ignore_z_value] parameter is [false]", java_double(z))));
         }
         Ok(Position { point: finite(x, y)?, z })

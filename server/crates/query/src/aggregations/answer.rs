@@ -106,7 +106,9 @@ impl Metric {
     pub(super) fn single(typed: &'static str, value: Option<f64>, text: Option<String>) -> Metric {
         let mut fields = Map::new();
         fields.insert("value".to_owned(), value.map_or(Value::Null, super::format::number));
-        if let Some(text) = text.filter(|_| value.is_some()) {
+        if value.is_some()
+            && let Some(text) = text
+        {
             fields.insert("value_as_string".to_owned(), text.into());
         }
         Metric { typed, fields, numbers: vec![("value".into(), value.unwrap_or(f64::NAN))] }

@@ -171,7 +171,10 @@ pub(super) fn each_stretch<C, K: PartialEq>(
     take: impl Fn(&mut C, Range<DocId>, K) -> Result<()>,
 ) -> Result<()> {
     let mut blocks = docs.start as usize / BLOCK..(docs.end as usize).div_ceil(BLOCK);
-    let Some(first) = blocks.next().filter(|_| !docs.is_empty()) else { return Ok(()) };
+    if docs.is_empty() {
+        return Ok(());
+    }
+    let Some(first) = blocks.next() else { return Ok(()) };
     let (mut start, mut current) = (docs.start, of_block(collector, first));
     for block in blocks {
         budget::tick();

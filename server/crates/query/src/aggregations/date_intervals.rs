@@ -85,7 +85,9 @@ impl DateIntervals {
     /// Counts dates by interval with one pass for each, if their bounds are at most a few intervals apart. Returns the intervals' numbers
     /// with their counts.
     pub(super) fn count(&mut self, dates: &[i64], (low, high): (i64, i64)) -> Option<NumberCounts> {
-        self.can_count((low, high)).then_some(())?;
+        if !self.can_count((low, high)) {
+            return None;
+        }
         let (mut counts, mut from, mut counted) = (SmallVec::new(), low, 0);
         while counted < dates.len() as u64 {
             let number = self.number(from);
@@ -94,7 +96,9 @@ impl DateIntervals {
             // The sign of a difference is found with vector instructions that a comparison lacks.
             let count_below = || dates.iter().fold(0_u64, |sum, date| sum.wrapping_add(date.wrapping_sub(end).cast_unsigned() >> 63));
             let below = if end > high { dates.len() as u64 } else { count_below() };
-            counts.extend((below > counted).then_some((number, below - counted)));
+            if below > counted {
+                counts.push((number, below - counted));
+            }
             (from, counted) = (end, below);
         }
         Some(counts)
@@ -107,7 +111,10 @@ impl DateIntervals {
     pub(super) fn of_segment(&self, values: &mut Longs, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Result<Option<Arc<DocCounts>>> {
         let are_few =
             values.bounds().and_then(|(low, high)| high.checked_sub(low)).is_some_and(|span| span >> self.shift < CELLS_MAX as i64);
-        let Some(column) = whole_column(values.field(), leaf, docs).filter(|_| are_few) else { return Ok(None) };
+        if !are_few {
+            return Ok(None);
+        }
+        let Some(column) = whole_column(values.field(), leaf, docs) else { return Ok(None) };
         let key = CountsByInterval { column: column.to_owned(), rounding: self.rounding.clone() };
         let count = || {
             let (mut intervals, mut numbers, mut counts) = (Self::new(&self.rounding), Read::default(), Vec::new());

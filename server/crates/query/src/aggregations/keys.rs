@@ -241,7 +241,10 @@ impl Keys {
             Source::Text(texts) => &texts.field,
             Source::Ip(ips) => &ips.field,
         };
-        field.column.as_deref().filter(|_| field.missing.is_none() && field.flat_path.is_none() && !field.as_text)
+        if field.missing.is_some() || field.flat_path.is_some() || field.as_text {
+            return None;
+        }
+        field.column.as_deref()
     }
 
     /// As [`Keys::plain_column`], if a value can be hashed from its raw doc value alone.

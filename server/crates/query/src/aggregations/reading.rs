@@ -232,7 +232,10 @@ fn column_of(field: &ValuesField, leaf: SegmentContext<'_>) -> Result<Option<Arc
 /// documents are worth caching.
 pub(super) fn whole_column<'f>(field: &'f ValuesField, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Option<&'f str> {
     let is_whole = *docs == (0..leaf.segment.max_doc()) && docs.end >= leaf.shard.thresholds.cached_documents_min;
-    field.column.as_deref().filter(|_| is_whole && field.missing.is_none() && field.script.is_none())
+    if !is_whole || field.missing.is_some() || field.script.is_some() {
+        return None;
+    }
+    field.column.as_deref()
 }
 
 fn millis_of(nanos: i64) -> i64 {
@@ -321,7 +324,7 @@ fn double_of(kind: ValuesKind, number: u64) -> f64 {
 /// Returns bounds on the raw values of a block, if each of its documents has exactly one.
 fn bounds_of_block(column: Option<&NumberColumn>, block: usize) -> Option<(u64, u64)> {
     let (ends, all_present) = column.filter(|column| column.cardinality() != Cardinality::Multivalued)?.document_bounds(block);
-    ends.filter(|_| all_present)
+    if all_present { ends } else { None }
 }
 
 /// Reads integers, dates and booleans as `i64`.
@@ -389,7 +392,10 @@ impl Longs {
     /// Returns the inverted index of the current segment, if its terms are the values that are read.
     fn terms(&self) -> Option<&InvertedIndex> {
         let is_exact = self.missing.is_none() && matches!(self.field.kind, ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean);
-        self.index.as_deref().filter(|_| is_exact && self.scripted.is_none())
+        if !is_exact || self.scripted.is_some() {
+            return None;
+        }
+        self.index.as_deref()
     }
 
     /// Returns the doc frequency of a value in the current segment, if the term dictionary has it.
@@ -409,7 +415,10 @@ impl Longs {
     /// The index cannot be read.
     pub(super) fn frequencies(&self, docs: &Range<DocId>, code: impl Fn(i64) -> u64) -> Result<Option<Vec<(u64, u64)>>> {
         let kind = self.field.kind;
-        let Some(index) = self.terms().filter(|_| *docs == (0..self.documents)) else { return Ok(None) };
+        if *docs != (0..self.documents) {
+            return Ok(None);
+        }
+        let Some(index) = self.terms() else { return Ok(None) };
         if index.num_terms() > docs.len() / DOCUMENTS_PER_TERM {
             return Ok(None);
         }

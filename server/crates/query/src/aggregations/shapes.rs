@@ -48,7 +48,9 @@ pub(super) enum Geometries {
 impl Geometries {
     /// Returns `None` if the field is not mapped. `geo_centroid` takes no shapes.
     pub(super) fn resolve(values: &ValuesParams, kind: &'static str, building: &CollectorContext<'_>) -> Result<Option<Self>> {
-        if let Some(shapes) = Shapes::find(values, &building.query).filter(|_| kind != "geo_centroid") {
+        if kind != "geo_centroid"
+            && let Some(shapes) = Shapes::find(values, &building.query)
+        {
             return Ok(Some(Geometries::Shapes(shapes)));
         }
         values.resolve(kind, Accepts::Points, building)?.map(|field| Ok(Geometries::Points(Box::new(Points::new(field)?)))).transpose()

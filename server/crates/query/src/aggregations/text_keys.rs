@@ -66,7 +66,7 @@ impl Texts {
             known: Vec::new(),
             names: Names::new(memory),
             memory: Arc::clone(memory),
-            plan: plan.filter(|_| is_column),
+            plan: if is_column { plan } else { None },
             global: None,
         }
     }

@@ -556,7 +556,10 @@ impl Tree {
     /// Returns the index of the aggregation at this level that `path` ends in, and the name of the metric as its collector knows it.
     pub(super) fn metric_at<'t>(&'t self, path: &'t str) -> Option<(usize, &'t str)> {
         let (name, property) = self.split_step(path);
-        let index = self.entries.iter().position(|entry| entry.name == name).filter(|_| !path.contains('>'))?;
+        if path.contains('>') {
+            return None;
+        }
+        let index = self.entries.iter().position(|entry| entry.name == name)?;
         Some((index, if property.is_empty() || property == "value" { self.entries[index].kind.as_str() } else { property }))
     }
 

@@ -119,8 +119,10 @@ impl ValuesParams {
         }
         // A number is an offset in hours. `+0530` does not count as a number.
         let zone = params.text_or_number("time_zone")?.map(|zone| plain_integer(&zone).into_owned());
-        let zone =
-            zone.map(|zone| zone.parse::<i32>().ok().filter(|_| zone.len() <= "+18".len()).map_or(zone, |hours| format!("{hours:+03}:00")));
+        let zone = zone.map(|zone| match zone.parse::<i32>() {
+            Ok(hours) if zone.len() <= "+18".len() => format!("{hours:+03}:00"),
+            _ => zone,
+        });
         let field = params.text("field")?;
         // OpenSearch reads the inner objects of `weighted_avg` and `multi_terms` with a parser that allows `null`.
         let is_inner = matches!(params.kind, "weighted_avg" | "field_config");
@@ -322,7 +324,9 @@ fn of_leaf(name: &str, leaf: &LeafField, context: &QueryContext<'_>) -> Result<V
         Some((number, _)) if has_words(leaf) => context.shard.schema.leaf_field(number),
         _ => None,
     };
-    if let Some(refusal) = no_columns(name, leaf).filter(|_| words.is_none()) {
+    if words.is_none()
+        && let Some(refusal) = no_columns(name, leaf)
+    {
         return Err(refusal);
     }
     let options = leaf.options();
@@ -360,7 +364,7 @@ impl ValuesField {
     /// # Errors
     /// The index cannot be read.
     pub(super) fn distinct_values(&self, shard: &ShardSearcher) -> Result<Option<u64>> {
-        let Some(name) = self.column.as_deref().filter(|_| self.words.is_none()) else { return Ok(self.constant.as_ref().map(|_| 1)) };
+        let (Some(name), None) = (self.column.as_deref(), &self.words) else { return Ok(self.constant.as_ref().map(|_| 1)) };
         let mut most = 0;
         for leaf in SegmentContext::all(shard) {
             let Some(column) = leaf.view.numbers(leaf.segment, name)? else { continue };

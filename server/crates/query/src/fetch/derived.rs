@@ -21,13 +21,18 @@ impl<'s> DerivedFetcher<'s> {
         let requested = source.fields.iter().map(|(name, _)| name.as_str()).chain(source.highlight.iter().flat_map(Highlight::names));
         // A pattern finds the subfields of an object only if they are declared, or the query names them.
         let mut known: Vec<String> = context.derived.names().chain(context.shard.derived.names()).collect();
-        if let Some(query) = query.filter(|_| !known.is_empty()) {
+        if !known.is_empty()
+            && let Some(query) = query
+        {
             query.visit(&mut |query| known.extend(query.field().map(str::to_owned)));
         }
         let mut names = BTreeSet::new();
         for name in requested {
             let fitting = known.iter().map(String::as_str).filter(|known| pattern::matches(name, known));
-            names.extend(fitting.chain((!name.contains('*')).then_some(name)));
+            names.extend(fitting);
+            if !name.contains('*') {
+                names.insert(name);
+            }
         }
         let mut fields = Vec::new();
         for name in names {

@@ -68,7 +68,7 @@ impl<'s> DocValueField<'s> {
         if let Some(error) = leaf.and_then(|leaf| unsupported_field_error(mapping, name, leaf)) {
             return Err(error);
         }
-        let below = mapping.flat_field(name).filter(|_| leaf.is_none()).map(|(_, flat, path)| (entries_name(&flat.path), path));
+        let below = if leaf.is_none() { mapping.flat_field(name).map(|(_, flat, path)| (entries_name(&flat.path), path)) } else { None };
         let mut field = DocValueField { name, leaf, date_format: None, decimal_format: None, below };
         match leaf.zip(format) {
             None | Some((_, "use_field_mapping")) => {}

@@ -151,7 +151,7 @@ impl<'s> InnerHitsFetcher<'s> {
     fn rank(&mut self, matches: &[(DocAddress, Score)]) -> Result<Found> {
         let Fetcher { context, source, .. } = &self.fetcher;
         // Nested documents lack the sequence number that `_doc` sorts by, so they are all kept and sorted by doc id afterwards.
-        let by_doc_id = source.sort.iter().position(|spec| spec.field == "_doc").filter(|_| context.scope.is_some());
+        let by_doc_id = if context.scope.is_some() { source.sort.iter().position(|spec| spec.field == "_doc") } else { None };
         let limit = if by_doc_id.is_some() { matches.len() } else { source.from() + source.size() };
         let mut top_docs = Vec::new();
         for in_segment in matches.chunk_by(|(a, _), (b, _)| a.segment_ord == b.segment_ord) {
@@ -177,10 +177,15 @@ impl<'s> InnerHitsFetcher<'s> {
         let page = top_docs.into_iter().skip(source.from()).take(source.size());
         Ok(Found {
             total: matches.len() as u64,
-            max_score: matches.iter().map(|(_, score)| *score).reduce(Score::max).filter(|_| source.shows_max_score()),
+            max_score: if source.shows_max_score() { matches.iter().map(|(_, score)| *score).reduce(Score::max) } else { None },
             // As in OpenSearch, sorted inner hits have no scores, and `track_scores` gives only the highest.
             top_docs: page
-                .map(|top_doc| TopDoc { score: top_doc.score.filter(|_| source.is_by_score()), ..top_doc }.trimmed_for(source))
+                .map(|mut top_doc| {
+                    if !source.is_by_score() {
+                        top_doc.score = None;
+                    }
+                    top_doc.trimmed_for(source)
+                })
                 .collect(),
         })
     }

@@ -62,7 +62,7 @@ pub fn fetch_phase(
 ) -> Result<Vec<Hit>> {
     let _lookups = TermLookups::begin(shard);
     // A scroll would skip the missing hits. So would an older coordinating node, which brings no budget.
-    let timeout = source.timeout.filter(|_| source.scroll.is_none() && budget::limits().is_some());
+    let timeout = if source.scroll.is_none() && budget::limits().is_some() { source.timeout } else { None };
     let load = |top_docs: &[TopDoc]| {
         budget::grant(shard.searcher.num_docs() as usize, Per::Document);
         let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };
@@ -256,7 +256,7 @@ impl<'s> Fetcher<'s> {
             explanation: explanation.transpose()?,
             highlight: (!highlight.is_empty()).then(|| Box::new(highlight)),
             id: if is_identified { document.id } else { String::new() },
-            routing: document.routing.filter(|_| is_identified),
+            routing: if is_identified { document.routing } else { None },
             ignored: document.ignored,
             nested: document.nested.map(Box::new),
             ..Hit::default()

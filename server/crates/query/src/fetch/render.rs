@@ -63,7 +63,9 @@ fn optional<M: SerializeMap>(map: &mut M, key: &str, value: Option<impl Serializ
 impl Serialize for RenderedHit<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (hit, mut map) = (self.hit, serializer.serialize_map(None)?);
-        if let Some(origin) = self.origin.filter(|_| hit.explanation.is_some()) {
+        if hit.explanation.is_some()
+            && let Some(origin) = self.origin
+        {
             map.serialize_entry("_shard", &origin.shard)?;
             map.serialize_entry("_node", &origin.node)?;
         }

@@ -196,7 +196,9 @@ impl<'s> Matches<'s> {
             if block >= self.counted_end {
                 self.counted_end = block + 1;
                 self.counted_total += matches;
-                self.counted.extend((!is_empty(&found)).then_some((block, found)));
+                if !is_empty(&found) {
+                    self.counted.push((block, found));
+                }
             }
             block = self.next(block + 1);
         }

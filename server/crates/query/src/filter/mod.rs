@@ -253,7 +253,10 @@ impl Filter {
 
     /// Wraps a cacheable filter so that its matches are cached once it has been used often.
     pub(crate) fn cacheable(self) -> Filter {
-        match FilterKey::of(&self).filter(|_| !matches!(self, Filter::Recurring(..))) {
+        if matches!(self, Filter::Recurring(..)) {
+            return self;
+        }
+        match FilterKey::of(&self) {
             Some(key) => Filter::Recurring(Box::new(self), key),
             None => self,
         }
@@ -485,7 +488,9 @@ impl Filter {
         let mut terms = dictionary.range().ge(first).lt(&end).into_stream()?;
         while terms.advance() {
             let ord = terms.term_ord() as usize;
-            if let Some(word) = chosen.get_mut(ord / 64).filter(|_| glob.fits(terms.key())) {
+            if let Some(word) = chosen.get_mut(ord / 64)
+                && glob.fits(terms.key())
+            {
                 *word |= 1 << (ord % 64);
             }
         }

@@ -40,7 +40,10 @@ impl Weight for ColumnRange {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
         let column =
             self.shard.view(segment).numbers(segment, &self.path).map_err(|error| TantivyError::InternalError(error.to_string()))?;
-        let Some(column) = column.filter(|_| self.bounds.0 <= self.bounds.1) else { return Ok(Box::new(EmptyScorer)) };
+        if self.bounds.0 > self.bounds.1 {
+            return Ok(Box::new(EmptyScorer));
+        }
+        let Some(column) = column else { return Ok(Box::new(EmptyScorer)) };
         let documents = segment.max_doc();
         let matcher = InColumn::new(column, self.bounds, documents);
         let mut scorer = ColumnScorer { matcher, documents, block: NO_BLOCK, bits: None, looks: 0, doc: 0, score: boost };

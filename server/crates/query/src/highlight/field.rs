@@ -56,15 +56,22 @@ impl<'h> FieldHighlighter<'h> {
         let is_deeper = |path: &str| path.len() > scope.map_or(0, str::len) && mapping.is_nested(path);
         let is_hidden = reads_index && leaf.path.match_indices('.').any(|(dot, _)| is_deeper(leaf.path.split_at(dot).0));
         let limit = MAX_ANALYZED_OFFSET.get(context.settings);
-        let analyzed_length = options.max_analyzer_offset.filter(|_| kind != Kind::Fvh).map(|asked| checked_offset(asked, limit));
-        let analyzed_length = analyzed_length.transpose()?.filter(|_| !reads_index);
+        let analyzed_length = if kind != Kind::Fvh { options.max_analyzer_offset.map(|asked| checked_offset(asked, limit)) } else { None };
+        let analyzed_length = analyzed_length.transpose()?;
+        let analyzed_length = if reads_index { None } else { analyzed_length };
         let length_max = (!reads_index && analyzed_length.is_none()).then_some(limit);
 
-        let mut matched: BTreeSet<&str> = options.matched_fields.iter().map(String::as_str).filter(|_| kind != Kind::Plain).collect();
+        let mut matched: BTreeSet<&str> = BTreeSet::new();
+        if kind != Kind::Plain {
+            matched.extend(options.matched_fields.iter().map(String::as_str));
+        }
         if matched.is_empty() || kind != Kind::Fvh {
             matched.insert(&leaf.path);
         }
-        let matched = matched.into_iter().filter_map(|name| mapping.field(name)).filter(|_| !is_hidden);
+        if is_hidden {
+            matched.clear();
+        }
+        let matched = matched.into_iter().filter_map(|name| mapping.field(name));
         let matchers = matched.filter(|(_, leaf)| kind != Kind::Fvh || fvh::can_highlight(leaf)).map(|(number, leaf)| {
             budget::tick();
             let field = shard.schema.leaf_field(number);

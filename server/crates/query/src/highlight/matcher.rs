@@ -67,7 +67,7 @@ impl Matcher {
         let knows_terms = !leaves.iter().any(|leaf| matches!(leaf.kind, SoughtKind::Pattern(_) | SoughtKind::Spans(_)));
         Matcher {
             initials: knows_terms.then(|| Box::new(Initials::new(by_term.keys().map(String::as_str)))),
-            analyzer: analyzer.filter(|_| field.field_type.is_text()),
+            analyzer: if field.field_type.is_text() { analyzer } else { None },
             position_gap: options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer)),
             has_positions: field.field_type != FieldType::MatchOnlyText,
             leaves,

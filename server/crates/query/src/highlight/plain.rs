@@ -77,7 +77,7 @@ fn cut(matcher: &Matcher, text: &Text<'_>, options: &Options) -> Vec<Fragment> {
         let term = sought.and_then(|sought| terms.get(sought));
         let (position, end) = (token.position.saturating_sub(lag), current.range.end);
         if number > 0 && token.range.start >= end && position >= uncut_until && options.number_of_fragments > 0 {
-            uncut_until = term.filter(|_| keeps_spans).and_then(|term| term.spans.get(&position).copied()).unwrap_or(0);
+            uncut_until = if keeps_spans { term.and_then(|term| term.spans.get(&position).copied()).unwrap_or(0) } else { 0 };
             let leaves_enough = !keeps_spans || token.range.end + size / 2 <= text.len();
             if token.range.end >= size * (fragments.len() + 1) && leaves_enough {
                 fragments.push(std::mem::replace(&mut current, Fragment { range: end..end, ..Fragment::default() }));
@@ -97,7 +97,10 @@ fn cut(matcher: &Matcher, text: &Text<'_>, options: &Options) -> Vec<Fragment> {
 
 /// Returns the whole tokens within the first `size` characters, for `no_match_size`.
 fn summary(matcher: &Matcher, values: &[Text<'_>], size: usize) -> Option<String> {
-    let text = values.first().filter(|_| size > 0)?;
+    if size == 0 {
+        return None;
+    }
+    let text = values.first()?;
     let last = matcher.tokens_and_places(text).1.into_iter().take_while(|token| token.range.end <= size).last()?;
     Some(text.slice(0..last.range.end).to_owned()).filter(|summary| !summary.is_empty())
 }

@@ -166,7 +166,10 @@ fn score(matches: &[Match<'_>], offset: usize, length: usize, field_length: usiz
 
 /// Returns the start of the field for `no_match_size`.
 fn summary(values: &[Text<'_>], options: &Options) -> Option<String> {
-    let text = values.iter().find(|text| text.len() > 0).filter(|_| options.no_match_size > 0)?;
+    if options.no_match_size == 0 {
+        return None;
+    }
+    let text = values.iter().find(|text| text.len() > 0)?;
     trimmed(&text.render(0..Boundaries::new(text, Unit::Word).after(options.no_match_size), &[], options))
 }
 

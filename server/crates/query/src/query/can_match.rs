@@ -89,7 +89,10 @@ fn date_field<'m>(range: &RangeQuery, mapping: &'m Mapping) -> Option<&'m LeafFi
 /// has an error to report.
 fn is_beside(range: &RangeQuery, shard: &ShardSearcher, now_millis: i64) -> Option<bool> {
     // A derived field may hide a mapped one.
-    let leaf = date_field(range, shard.schema.mapping()).filter(|_| shard.derived.is_empty())?;
+    if !shard.derived.is_empty() {
+        return None;
+    }
+    let leaf = date_field(range, shard.schema.mapping())?;
     let (lower, upper) = range.date_ends(now_millis, leaf).ok()?;
     let (mut are_below, mut are_above) = (true, true);
     for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {

@@ -56,7 +56,10 @@ impl QueryBuilder for CommonTermsQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let FieldTarget::Leaf(number, leaf) = FieldTarget::find(context, &self.field) else { return Ok(nothing()) };
         let has_terms = leaf.options().index && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword);
-        let Some(field) = context.shard.schema.leaf_field(number).filter(|_| has_terms) else { return Ok(nothing()) };
+        if !has_terms {
+            return Ok(nothing());
+        }
+        let Some(field) = context.shard.schema.leaf_field(number) else { return Ok(nothing()) };
         let words = match self.analyzer.as_deref().or(leaf.field_type.is_text().then(|| context.shard.analysis.search_analyzer(leaf))) {
             Some(analyzer) => words(context, "common", analyzer, &self.text)?.into_iter().map(|word| word.text).collect(),
             None => vec![super::field::normalized(context, leaf, &self.text)],

@@ -81,7 +81,11 @@ pub(super) fn build_cross_fields(
             }
             best_of(clauses, tie_breaker)
         };
-        built.extend(query.or_else(|| options.zero_terms_all.then(|| options.zero_terms_query())));
+        if let Some(query) = query {
+            built.push(query);
+        } else if options.zero_terms_all {
+            built.push(options.zero_terms_query());
+        }
     }
     Ok(best_of(built, tie_breaker))
 }

@@ -35,7 +35,9 @@ impl Query {
         let mut queries = Vec::new();
         self.visit(&mut |query| {
             let has_several = matches!(query.type_name, "multi_match" | "query_string" | "simple_query_string");
-            queries.extend((has_several || query.field() == Some(field)).then(|| query.clone()));
+            if has_several || query.field() == Some(field) {
+                queries.push(query.clone());
+            }
         });
         match queries.is_empty() {
             true => Query::new("match_none", MatchNoneQuery),

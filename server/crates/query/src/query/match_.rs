@@ -57,7 +57,10 @@ pub(super) fn is_and_operator(value: &Node<'_>) -> Result<bool> {
 impl MatchOptions {
     /// The analyzer must exist even if no field uses it.
     pub(super) fn check_analyzer(&self, context: &QueryContext<'_>, query: &str) -> Result<()> {
-        self.analyzer.as_ref().map_or(Ok(()), |analyzer| words(context, query, analyzer, "").map(drop))
+        if let Some(analyzer) = &self.analyzer {
+            words(context, query, analyzer, "")?;
+        }
+        Ok(())
     }
 
     /// Returns the query to use when analysis yields no terms.
@@ -172,7 +175,9 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
         return Ok(Analyzed::Done(term_query(context, field, text)?));
     };
     let splits = leaf.options().splits_queries && context.shard.schema.leaf_field(number).is_some();
-    if let Some(analyzer) = options.analyzer.as_ref().filter(|_| leaf.field_type == FieldType::Keyword && !splits) {
+    if let Some(analyzer) = &options.analyzer
+        && leaf.field_type == FieldType::Keyword && !splits
+    {
         return keyword_terms(context, (query, field), &words(context, query, analyzer, &text_of(text))?, options);
     }
     if !leaf.field_type.is_text() && !splits {
@@ -274,7 +279,9 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
     context.count_words(terms.iter().map(|(_, term)| term))?;
     let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
     let all: Vec<Term> = terms.iter().map(|(_, term)| term.clone()).collect();
-    if let Some(frequency) = options.cutoff_frequency.filter(|_| options.fuzzy.fuzziness.is_none() && leaf.field_type == FieldType::Text) {
+    if let Some(frequency) = options.cutoff_frequency
+        && options.fuzzy.fuzziness.is_none() && leaf.field_type == FieldType::Text
+    {
         let frequent = MatchOptions { minimum_should_match: None, ..options.clone() };
         return Cutoff { frequency, rare: options.clone(), frequent }.build(context, leaf, &all).map(Some);
     }

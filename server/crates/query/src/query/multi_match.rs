@@ -104,7 +104,9 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     if query.text.is_null() {
         return Err(parsing_at(body.close, "No text specified for multi_match query"));
     }
-    if let Some(key) = refused.filter(|_| query.kind == MultiMatchKind::BoolPrefix) {
+    if query.kind == MultiMatchKind::BoolPrefix
+        && let Some(key) = refused
+    {
         return Err(parsing_at(body.close, format!("[{key}] not allowed for type [bool_prefix]")));
     }
     if query.options.fuzzy.fuzziness.is_some()

@@ -101,7 +101,10 @@ impl QueryBuilder for NestedQuery {
 /// `query` without the documents of nested objects.
 pub(crate) fn without_nested(context: &QueryContext<'_>, query: Built) -> Built {
     let schema = &context.shard.schema;
-    let Some(fields) = schema.nested().filter(|_| !joins_to_roots(&*query)) else { return query };
+    let Some(fields) = schema.nested() else { return query };
+    if joins_to_roots(&*query) {
+        return query;
+    }
     let paths = schema.mapping().nested_paths();
     let nested = any_of(paths.iter().map(|path| Term::from_field_text(fields.path, path)));
     Box::new(BooleanQuery::new(vec![(Occur::Must, query), (Occur::MustNot, excluded::excluded(nested))]))

@@ -129,8 +129,13 @@ impl QueryBuilder for QueryStringQuery {
         let escaped = self.escape.then(|| escaped(text));
         let fields = or_default_fields(context, &self.fields)?;
         let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
-        let default_field =
-            if every { Some("*") } else { fields.first().map(|(field, _)| field.as_str()).filter(|_| self.has_default_field) };
+        let default_field = if every {
+            Some("*")
+        } else if self.has_default_field {
+            fields.first().map(|(field, _)| field.as_str())
+        } else {
+            None
+        };
         let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words, default_field)
             .map_err(|Syntax(detail)| failed(format!("Cannot parse '{text}': {detail}")))?;
         let lenient = self.lenient.unwrap_or_else(|| every || QUERY_STRING_LENIENT.get(context.settings));
@@ -210,7 +215,8 @@ impl Builder<'_> {
             starts_plain |= number == 0 && query.is_some() && !clause.has_modifier;
             // Terms that were analyzed together count separately towards `minimum_should_match`.
             let is_counted = self.query.minimum_should_match.is_some() && matches!(&clause.node, Node::Words(text) if text.contains(' '));
-            match query.as_deref().filter(|_| is_counted).and_then(boolean_clauses) {
+            let counted_words = if is_counted { query.as_deref().and_then(boolean_clauses) } else { None };
+            match counted_words {
                 Some(words) => clause.add_to(&mut built, words.into_iter().map(|(_, word)| word)),
                 None => clause.add_to(&mut built, query),
             }

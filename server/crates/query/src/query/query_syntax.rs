@@ -157,7 +157,8 @@ impl<'t> Parser<'t> {
                 _ => None,
             });
             let is_plain = conjunction.is_none() && modifier.is_none();
-            let node = match self.adjacent_terms().filter(|_| is_plain) {
+            let adjacent = if is_plain { self.adjacent_terms() } else { None };
+            let node = match adjacent {
                 Some(terms) => {
                     self.at += terms.len();
                     words(field, unescaped(&terms.join(" "))?)
@@ -231,7 +232,7 @@ impl<'t> Parser<'t> {
             _ => None,
         };
         let lower = self.require(bound)?.map(unescaped).transpose()?;
-        self.require(|token| (token == Token::RangeText("TO")).then_some(()))?;
+        self.require(|token| if token == Token::RangeText("TO") { Some(()) } else { None })?;
         let upper = self.require(bound)?.map(unescaped).transpose()?;
         let include_upper = self.require(|token| if let Token::RangeEnd(included) = token { Some(included) } else { None })?;
         Ok(Node::Range { lower: lower.map(|text| (text, include_lower)), upper: upper.map(|text| (text, include_upper)) })

@@ -97,7 +97,8 @@ impl Rewrite {
             Rewrite::TopTermsBlended(_) => boosted(found(term), *boost),
             _ => with_frequency(context, counts, [term], frequency, boosted(found(term), *boost)),
         });
-        let blended = terms.iter().map(|expanded| &expanded.term).filter(|_| matches!(self, Rewrite::TopTermsBlended(_)));
+        let blended_count = if matches!(self, Rewrite::TopTermsBlended(_)) { terms.len() } else { 0 };
+        let blended = terms.iter().take(blended_count).map(|expanded| &expanded.term);
         Ok(with_frequency(context, counts, blended, highest, Box::new(BooleanQuery::union(clauses.collect()))))
     }
 }

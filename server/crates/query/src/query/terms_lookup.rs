@@ -79,6 +79,10 @@ fn collect(value: &Value, path: &str, into: &mut Vec<Value>) {
                 rest.into_iter().for_each(|rest| collect(inner, rest, into));
             }
         }
-        scalar => into.extend((path.is_empty() && !scalar.is_null()).then(|| scalar.clone())),
+        scalar => {
+            if path.is_empty() && !scalar.is_null() {
+                into.push(scalar.clone());
+            }
+        }
     }
 }

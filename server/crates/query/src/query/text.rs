@@ -127,7 +127,10 @@ pub(super) fn field_documents(context: &QueryContext<'_>, leaf: &LeafField) -> u
 
 /// Wraps `inner` so that its terms and phrases are scored with the statistics of `leaf`. `terms` are the terms of `inner`.
 pub(super) fn scored(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term], inner: Built) -> Built {
-    let Some(field) = terms.first().map(Term::field).filter(|_| !is_constant(context, leaf)) else { return inner };
+    let Some(field) = terms.first().map(Term::field) else { return inner };
+    if is_constant(context, leaf) {
+        return inner;
+    }
     let mut counts = field_counts(context, leaf, field);
     for term in terms {
         let documents = doc_freq(context.shard, term).unwrap_or(0);

@@ -126,7 +126,10 @@ impl SegmentCollector for Groups {
     }
 
     fn refuses_from(&self, key: u64, seq_no: i64) -> bool {
-        let worst = self.ranked.keys().next_back().filter(|_| self.ranked.len() >= self.limit);
+        if self.ranked.len() < self.limit {
+            return false;
+        }
+        let worst = self.ranked.keys().next_back();
         worst.is_some_and(|worst| first_key(worst) == key && worst.seq_no < seq_no)
     }
 
@@ -141,7 +144,7 @@ impl SegmentCollector for Groups {
     }
 
     fn collect(&mut self, candidate: Candidate) {
-        let worst = || self.ranked.keys().next_back().filter(|_| self.ranked.len() >= self.limit);
+        let worst = || if self.ranked.len() >= self.limit { self.ranked.keys().next_back() } else { None };
         match self.heads.get(&self.current).or_else(worst) {
             Some(rival) if *rival < candidate => return,
             Some(rival) => {

@@ -31,7 +31,10 @@ pub(crate) fn subsearches(source: &SearchSource) -> Result<Vec<SearchSource>> {
         min_score: None,
         ..source.clone()
     };
-    Ok(subqueries.into_iter().filter(|_| by_score && source.size() > 0).map(search).collect())
+    if !by_score || source.size() == 0 {
+        return Ok(Vec::new());
+    }
+    Ok(subqueries.into_iter().map(search).collect())
 }
 
 /// Returns the top docs of a subquery under `collapse`: its best documents, so that they score as they do without it, and behind them

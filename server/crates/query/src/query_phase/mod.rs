@@ -115,7 +115,9 @@ fn run(
             None => top_docs(subsearch)?,
         });
     }
-    if let Some(collapse) = source.collapse.as_ref().filter(|_| !subsearches.is_empty()) {
+    if !subsearches.is_empty()
+        && let Some(collapse) = &source.collapse
+    {
         let field = CollapseField::resolve(&phase.context, collapse)?;
         result.groups = hybrid::distinct(&result.subqueries).into_iter().map(|top_doc| field.group_of(top_doc)).collect::<Result<_>>()?;
     }

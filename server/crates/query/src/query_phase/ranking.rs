@@ -114,6 +114,9 @@ impl TopDoc {
     /// Drops the score and the sort values that the search does not show.
     pub(crate) fn trimmed_for(mut self, source: &SearchSource) -> TopDoc {
         self.sort.truncate(if source.is_by_score() { 0 } else { source.sort.len() });
-        TopDoc { score: self.score.filter(|_| source.shows_scores()), ..self }
+        if !source.shows_scores() {
+            self.score = None;
+        }
+        self
     }
 }

@@ -21,7 +21,10 @@ impl<'s> Rescoring<'s> {
 
     /// Returns how many top docs are needed to rescore them and keep `kept`.
     pub(crate) fn needed(&self, kept: usize) -> usize {
-        self.0.iter().map(|(rescorer, _)| rescorer.window_size).filter(|_| kept > 0).fold(kept, usize::max)
+        if kept == 0 {
+            return 0;
+        }
+        self.0.iter().map(|(rescorer, _)| rescorer.window_size).fold(kept, usize::max)
     }
 
     /// Rescores and reorders the top docs. Updates `max_score` if there is one.

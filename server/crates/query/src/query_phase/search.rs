@@ -112,7 +112,7 @@ impl<'c> Search<'c> {
         QueryResult {
             total,
             relation,
-            max_score: self.max_score.filter(|_| self.source.shows_max_score()),
+            max_score: if self.source.shows_max_score() { self.max_score } else { None },
             top_docs: top_docs.into_iter().map(|top_doc| top_doc.trimmed_for(self.source)).collect(),
             timed_out: self.deadline.was_over(),
             terminated_early: self.ended == Some(Ended::Enough),

@@ -48,7 +48,11 @@ impl QueryContext<'_> {
     /// Finds a derived field. A mapped field of that name comes first, then the search's definition, then the mapping's.
     pub(crate) fn derived_field<'n>(&self, name: &'n str) -> Option<(&DerivedField, Option<&'n str>)> {
         let mapping = self.shard.schema.mapping();
-        self.derived.find(name).or_else(|| self.shard.derived.find(name)).filter(|_| mapping.resolve(name).is_none())
+        let found = self.derived.find(name).or_else(|| self.shard.derived.find(name))?;
+        if mapping.resolve(name).is_some() {
+            return None;
+        }
+        Some(found)
     }
 }
 

@@ -82,7 +82,10 @@ impl SegmentDocument {
     fn load_source(&self) -> Result<Bytes> {
         let kept = SourceFilter::of_mapping(self.shard.schema.mapping());
         let ordinal = self.shard.searcher.segment_readers().iter().position(|other| other.segment_id() == self.segment.segment_id());
-        let Some(ordinal) = ordinal.filter(|_| !kept.is_off()) else { return Ok(Bytes::new()) };
+        if kept.is_off() {
+            return Ok(Bytes::new());
+        }
+        let Some(ordinal) = ordinal else { return Ok(Bytes::new()) };
         let source = self.shard.stored(DocAddress::new(ordinal as u32, self.doc))?.into_bytes(self.shard.schema.source());
         if source.is_empty() { Ok(source) } else { kept.apply(&source) }
     }

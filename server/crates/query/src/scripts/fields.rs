@@ -87,7 +87,7 @@ struct FieldScript {
 impl FieldScripts {
     /// Adds the values for one hit to its `fields`. If `source` is not given, it is loaded when a script needs it.
     pub(crate) fn add_to(&mut self, fields: &mut Map<String, Value>, segment: u32, doc: DocId, source: Option<&[u8]>) -> Result<()> {
-        let source = source.filter(|_| !self.0.is_empty()).map(Bytes::copy_from_slice);
+        let source = if self.0.is_empty() { None } else { source.map(Bytes::copy_from_slice) };
         for FieldScript { name, ignore_failure, script, segments } in &mut self.0 {
             let script = segments.entry(segment).or_insert_with(|| script.open(script.shard.searcher.segment_reader(segment)));
             script.document.source.clone_from(&source);

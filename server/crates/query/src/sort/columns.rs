@@ -197,7 +197,10 @@ impl IdOrder {
     pub(crate) fn id(&self, doc: DocId) -> Option<String> {
         let mut bytes = Vec::new();
         let found = self.index.terms().ord_to_term(*self.positions.get(doc as usize)?, &mut bytes).ok()?;
-        String::from_utf8(bytes).ok().filter(|_| found)
+        if !found {
+            return None;
+        }
+        String::from_utf8(bytes).ok()
     }
 
     /// Returns the sort key of an id, which need not be in the segment.

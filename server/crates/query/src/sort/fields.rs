@@ -48,7 +48,9 @@ pub(crate) fn has_words(leaf: &LeafField) -> bool {
 
 pub(crate) fn check_leaf(context: &QueryContext<'_>, spec: &SortSpec, leaf: &LeafField, has_field: bool) -> Result<()> {
     let with_words = has_words(leaf);
-    if let Some(refusal) = no_columns(&spec.field, leaf).filter(|_| !with_words) {
+    if !with_words
+        && let Some(refusal) = no_columns(&spec.field, leaf)
+    {
         return Err(refusal);
     }
     match leaf.field_type {

@@ -69,7 +69,9 @@ impl<'s> SortKey<'s> {
     pub(crate) fn resolve(context: &QueryContext<'s>, spec: &'s SortSpec) -> Result<SortKey<'s>> {
         // An unmapped field is not inside any nested object.
         let is_unmapped = spec.unmapped_type.is_some() && context.shard.schema.mapping().field(&spec.field).is_none();
-        if let Some(nested) = spec.nested.as_ref().filter(|_| !is_unmapped) {
+        if !is_unmapped
+            && let Some(nested) = &spec.nested
+        {
             nested.check(context)?;
         }
         let source = match spec.computed.as_deref() {
@@ -96,9 +98,9 @@ impl<'s> SortKey<'s> {
             field => match (context.shard.schema.mapping().field(field), &spec.unmapped_type) {
                 (Some((number, leaf)), _) => {
                     check_leaf(context, spec, leaf, context.shard.schema.leaf_field(number).is_some())?;
-                    match context.shard.schema.leaf_field(number).filter(|_| has_words(leaf)) {
-                        Some(field) => KeySource::Words(field),
-                        None => KeySource::Leaf(leaf),
+                    match context.shard.schema.leaf_field(number) {
+                        Some(field) if has_words(leaf) => KeySource::Words(field),
+                        _ => KeySource::Leaf(leaf),
                     }
                 }
                 (None, _) if context.shard.schema.mapping().flat_field(field).is_some() => {

@@ -44,7 +44,9 @@ impl ScriptSort {
             }
         }
         let (script, is_text) = script.zip(is_text).ok_or_else(|| required(options, &["script", "type"]))?;
-        if let Some(mode) = options.get("mode").filter(|_| is_text && !matches!(spec.mode, Some(SortMode::Min | SortMode::Max))) {
+        if let Some(mode) = options.get("mode")
+            && is_text && !matches!(spec.mode, Some(SortMode::Min | SortMode::Max))
+        {
             let reason = format!("script sort of type [string] doesn't support mode [{}]", mode.as_str().unwrap_or_default());
             return Err(failed_at(NAME, "mode", mode.location, Error::illegal_argument(reason)));
         }

@@ -184,7 +184,10 @@ fn parse_fields(key: &str, node: &Node<'_>) -> Result<Vec<(String, Option<String
             let (key, value) = field?;
             match key {
                 "field" => name = Some(text_of(&value.to_value()?)),
-                "format" => format = Some(string(value)?).filter(|_| !value.is_null()),
+                "format" => {
+                    let text = string(value)?;
+                    format = if value.is_null() { None } else { Some(text) };
+                }
                 _ => return Err(unknown_field("docvalues_field", key, value, &[])),
             }
         }

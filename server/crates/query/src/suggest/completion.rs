@@ -170,7 +170,7 @@ fn collect(
         index.terms().ord_to_term(ordinal as u64, &mut term)?;
         let entry = String::from_utf8_lossy(&term);
         let (Some((weight, text)), Some(info)) = (split_completion_entry(&entry), index.terms().get(&term)?) else { continue };
-        let context = split_completion_context(&entry).filter(|_| options.contexts.is_some());
+        let context = if options.contexts.is_some() { split_completion_context(&entry) } else { None };
         let mut postings = index.read_postings_from_terminfo(&info, IndexRecordOption::Basic)?;
         let docs = std::iter::successors(Some(postings.doc()), |doc| (*doc != TERMINATED).then(|| postings.advance()));
         for doc in docs.filter(|doc| *doc != TERMINATED && !reader.is_deleted(*doc)) {

@@ -89,7 +89,10 @@ fn slots(input: &Input<'_>, options: &PhraseOptions) -> Result<Vec<Slot>> {
     let generators = options.generators.iter().filter_map(|it| Generator::open(input.shard, it, options.likelihood).transpose());
     let generators = generators.collect::<Result<Vec<_>>>()?;
     let mut tokens = input.analyze(input.text);
-    let Some(main) = generators.first().filter(|_| !tokens.is_empty()) else { return Ok(Vec::new()) };
+    if tokens.is_empty() {
+        return Ok(Vec::new());
+    }
+    let Some(main) = generators.first() else { return Ok(Vec::new()) };
     tokens.retain(|token| !options.force_unigrams || token.kind != TokenKind::SHINGLE);
     if tokens.is_empty() {
         return Err(Error::illegal_argument("At least one unigram is required but all tokens were ngrams"));

@@ -147,7 +147,9 @@ fn match_fuzzy(typed: &[&[u8]], key: &[u8], options: FuzzyOptions) -> Option<Pre
         length += unit.len();
         for (consumed, edits, owed) in std::mem::take(&mut states) {
             if let Some(owed) = owed {
-                states.extend((owed == unit).then_some((consumed, edits, None)));
+                if owed == unit {
+                    states.push((consumed, edits, None));
+                }
                 continue;
             }
             for skipped in (0..=options.edits - edits).filter(|skipped| typed.get(consumed + skipped) == Some(&unit)) {

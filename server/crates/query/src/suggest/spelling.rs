@@ -144,7 +144,10 @@ impl Dictionary {
 
     /// Returns the number of tokens in all documents.
     pub(super) fn tokens(&self) -> u64 {
-        self.field.filter(|_| !self.segments.is_empty()).and_then(|field| self.shard.tokens(field).ok()).unwrap_or(0)
+        if self.segments.is_empty() {
+            return 0;
+        }
+        self.field.and_then(|field| self.shard.tokens(field).ok()).unwrap_or(0)
     }
 
     /// Returns the number of distinct terms. For several segments it is unknown, and OpenSearch takes the number of documents.
@@ -159,7 +162,10 @@ impl Dictionary {
     }
 
     fn term(&self, text: &str) -> Option<Term> {
-        self.field.filter(|_| !self.segments.is_empty()).map(|field| Term::from_field_text(field, text))
+        if self.segments.is_empty() {
+            return None;
+        }
+        self.field.map(|field| Term::from_field_text(field, text))
     }
 
     pub(super) fn doc_freq(&self, term: &str) -> Result<u64> {

@@ -102,12 +102,15 @@ fn of_fields(shard: &ShardSearcher, source: &[u8], seq_no: Option<SeqNo>, option
     for (number, leaf) in document.fields() {
         budget::spend(1 + options.fields.len());
         let analyzer = options.per_field_analyzer.get(&*leaf.path).map(String::as_str);
-        let kept = leaf.text("term_vector").filter(|_| seq_no.is_some() && analyzer.is_none());
+        let kept = if seq_no.is_some() && analyzer.is_none() { leaf.text("term_vector") } else { None };
         let is_wanted = match options.fields.as_slice() {
             [] => seq_no.is_none() || kept.is_some() || analyzer.is_some(),
             patterns => patterns.iter().any(|wanted| pattern::matches(wanted, &leaf.path)),
         };
-        let Some(field) = shard.schema.leaf_field(number).filter(|_| is_wanted) else { continue };
+        if !is_wanted {
+            continue;
+        }
+        let Some(field) = shard.schema.leaf_field(number) else { continue };
         let terms = document.terms(number, leaf, analyzer);
         if terms.is_empty() {
             continue;

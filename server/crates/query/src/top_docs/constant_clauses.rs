@@ -41,7 +41,8 @@ impl<'q> Clauses<'q> {
                 _ => self.base += score * boost,
             }
             // tantivy leaves a bare match-all clause out of the score.
-            return (score * boost >= 0.0 && self.optional.len() <= CLAUSES_MAX && !query.is::<AllQuery>()).then_some(());
+            let is_usable = score * boost >= 0.0 && self.optional.len() <= CLAUSES_MAX && !query.is::<AllQuery>();
+            return if is_usable { Some(()) } else { None };
         }
         if let Some(boosted) = query.downcast_ref::<Boosted>() {
             return self.add(&*boosted.inner, occur, boost * boosted.boost);
@@ -52,7 +53,9 @@ impl<'q> Clauses<'q> {
         let boolean = query.downcast_ref::<BooleanQuery>()?;
         let is_union = boolean.get_minimum_number_should_match() <= 1 && boolean.clauses().iter().all(|(own, _)| *own == Occur::Should);
         // The clauses of an optional conjunction score only together.
-        (occur == Occur::Must || is_union).then_some(())?;
+        if occur != Occur::Must && !is_union {
+            return None;
+        }
         boolean.clauses().iter().filter(|(own, _)| *own != Occur::MustNot).try_for_each(|(own, clause)| self.add(&**clause, *own, boost))
     }
 }
@@ -90,7 +93,10 @@ impl ConstantClauses {
     /// Returns `None` if no document can exceed `wanted`.
     fn needed(&self, wanted: Score, clauses: &[Matches<'_>]) -> Option<Needed> {
         let can_match = |clause: usize| clauses[clause].most() > 0;
-        (self.score(can_match) > wanted).then_some(())?;
+        let can_reach = self.score(can_match) > wanted;
+        if !can_reach {
+            return None;
+        }
         let all = || 0..clauses.len();
         let mut required: Vec<usize> = all().filter(|one| self.score(|other| other != *one && can_match(other)) <= wanted).collect();
         required.sort_by_key(|clause| clauses[*clause].most());
@@ -130,7 +136,9 @@ impl ConstantClauses {
         for run in runs.unwrap_or(&whole) {
             let (mut from, mut younger) = (run.start as usize, run.seq_no);
             let mut needed = self.needed(best.score_wanted(younger), &clauses);
-            while let Some(need) = needed.as_ref().filter(|_| !deadline.ends()) {
+            while let Some(need) = needed.as_ref()
+                && !deadline.ends()
+            {
                 let block = need.next(from / BLOCK, &mut clauses, matches);
                 if block == NO_BLOCK || from.max(block * BLOCK) >= run.end as usize {
                     break;
@@ -149,7 +157,7 @@ impl ConstantClauses {
                     }
                 }
                 // The documents that follow in a run are younger than the last of this block.
-                let last = seq_nos.as_ref().filter(|_| runs.is_some()).and_then(|numbers| numbers.first(end as DocId - 1));
+                let last = if runs.is_some() { seq_nos.as_ref().and_then(|numbers| numbers.first(end as DocId - 1)) } else { None };
                 younger = last.map_or(younger, |last| u64_to_i64(last).saturating_add(1));
                 if best.score_wanted(younger) != need.wanted {
                     needed = self.needed(best.score_wanted(younger), &clauses);

@@ -83,7 +83,10 @@ pub(crate) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: u
     }
     let mut best = Best::new(limit);
     while let Some(Reverse((low, at, first, length))) = queue.pop() {
-        let Some(segment) = segments.get_mut(at).filter(|_| !best.refuses(low) && !deadline.ends()) else { break };
+        let Some(segment) = segments.get_mut(at) else { break };
+        if best.refuses(low) || deadline.ends() {
+            break;
+        }
         let leaf = segment.leaf;
         let Some(column) = leaf.view.numbers(leaf.segment, "_seq_no")? else { continue };
         if length > 1 {

@@ -94,15 +94,17 @@ impl Compiler<'_> {
             let arguments = pairs.map(|(argument, (_, declared))| self.coerce(argument, declared)).collect::<Flow<_>>()?;
             return self.node(Node::Call(function, arguments), signature.returns, at);
         }
-        if let Some(function) = vectors::named(name, arity).filter(|_| access >= Access::Fields) {
+        if access >= Access::Fields
+            && let Some(function) = vectors::named(name, arity)
+        {
             let field = match arguments.remove(1) {
                 Expression { node: Node::Field(field, FieldPart::All), .. } => field,
                 other => refuse!(other.start, "The second argument of [{name}] must be written as doc[<field>]."),
             };
             return self.node(Node::Vector(function, field, arguments), Type::Def, at);
         }
-        let scoring = static_method("score", name, arity).filter(|_| access >= Access::Scoring);
-        let emitting = static_method("derived_field", name, arity).filter(|_| self.context.name == "derived_field");
+        let scoring = if access >= Access::Scoring { static_method("score", name, arity) } else { None };
+        let emitting = if self.context.name == "derived_field" { static_method("derived_field", name, arity) } else { None };
         match scoring.or(emitting).or_else(|| static_method("operator", name, arity)) {
             Some(method) => self.node(Node::Static(method, arguments), Type::Def, at),
             None => refuse!(at, "Unknown call [{name}] with [{arity}] arguments."),

@@ -142,7 +142,8 @@ impl<'s> Compiler<'s> {
         if items.len() > DIMENSIONS_MAX {
             refuse!(start, "An array has at most [{DIMENSIONS_MAX}] dimensions.");
         }
-        let kind = Type::Array(class.primitive().filter(|_| items.len() == 1));
+        let primitive = if items.len() == 1 { class.primitive() } else { None };
+        let kind = Type::Array(primitive);
         self.node(Node::NewArray(class, items), kind, start)
     }
 }

@@ -104,8 +104,9 @@ fn parse_unsigned(call: &mut Call<'_, '_>) -> Flow<Value> {
 fn decode(call: &mut Call<'_, '_>) -> Flow<Value> {
     let text = call.text(0)?;
     let (sign, literal) = text.split_at(usize::from(text.starts_with(['-', '+'])));
-    let mut prefixes = [("0x", 16), ("0X", 16), ("#", 16), ("0", 8)].into_iter().filter(|_| literal != "0");
-    let (digits, radix) = prefixes.find_map(|(prefix, radix)| Some((literal.strip_prefix(prefix)?, radix))).unwrap_or((literal, 10));
+    let mut prefixes = [("0x", 16), ("0X", 16), ("#", 16), ("0", 8)].into_iter();
+    let prefixed = if literal == "0" { None } else { prefixes.find_map(|(prefix, radix)| Some((literal.strip_prefix(prefix)?, radix))) };
+    let (digits, radix) = prefixed.unwrap_or((literal, 10));
     if digits.starts_with(['-', '+']) {
         throw!(NumberFormat, "Sign character in wrong position");
     }

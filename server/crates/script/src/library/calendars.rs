@@ -186,7 +186,8 @@ fn set(calendar: &Value, (name, step): (&str, Option<Unit>), value: i64) -> Flow
         }
         _ => value - get(calendar, name)?,
     };
-    store(calendar, add(resolved(calendar)?, distance.into(), unit((name, step))?)?).map(drop)
+    store(calendar, add(resolved(calendar)?, distance.into(), unit((name, step))?)?)?;
+    Ok(())
 }
 
 /// Sets the first fields from the year on.

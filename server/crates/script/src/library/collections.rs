@@ -61,7 +61,10 @@ pub(super) const MEMBERS: Members = &[
     (ITERATOR, "forEachRemaining/1", |call| {
         let (items, position) = (call.this.field(0)?.held_elements()?, call.this.field(1)?.int()?);
         call.this.set_field(1, Value::size(items.len()))?;
-        void(items.iter().skip(position as usize).try_for_each(|item| call.apply_to(item).map(drop)))
+        for item in items.iter().skip(position as usize) {
+            call.apply_to(item)?;
+        }
+        Ok(Value::Null)
     }),
 ];
 

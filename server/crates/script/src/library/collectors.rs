@@ -41,7 +41,8 @@ pub(super) fn collect(machine: &mut Machine<'_>, collector: &Value, items: Vec<V
         "collectingAndThen" => collect(machine, &parts[0], items).and_then(|result| machine.apply(&parts[1], &[result])),
         "reducing" => {
             let items = if let [_, mapper, _] = parts.as_slice() { each(machine, mapper, &items)? } else { items };
-            let mut items = parts.first().filter(|_| parts.len() > 1).cloned().into_iter().chain(items);
+            let identity = if parts.len() > 1 { parts.first().cloned() } else { None };
+            let mut items = identity.into_iter().chain(items);
             let result =
                 items.next().map(|first| items.try_fold(first, |a, b| machine.apply(&parts[parts.len() - 1], &[a, b]))).transpose()?;
             if parts.len() == 1 { optional(None, result) } else { Ok(result.into()) }
@@ -77,8 +78,11 @@ fn to_map(machine: &mut Machine<'_>, parts: &[Value], items: &[Value]) -> Flow<V
 }
 
 fn group(machine: &mut Machine<'_>, name: &str, parts: &[Value], items: Vec<Value>) -> Flow<Value> {
-    let (result, keys) = (new_map(machine, parts.get(1).filter(|_| parts.len() == 3))?, each(machine, &parts[0], &items)?);
-    let sides = [false, true].into_iter().filter(|_| name == "partitioningBy").map(|side| (side.into(), Vec::new()));
+    let map_factory = if parts.len() == 3 { parts.get(1) } else { None };
+    let result = new_map(machine, map_factory)?;
+    let keys = each(machine, &parts[0], &items)?;
+    let sides: &[bool] = if name == "partitioningBy" { &[false, true] } else { &[] };
+    let sides = sides.iter().map(|&side| (side.into(), Vec::new()));
     for (key, group) in sides.chain(grouped(items, keys)?) {
         let value = if let [_, .., downstream] = parts { collect(machine, downstream, group)? } else { ListKind::List.of(group)? };
         result.map()?.put(key, value)?;

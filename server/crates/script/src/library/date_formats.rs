@@ -201,7 +201,10 @@ impl Formatter {
         if *self.source == *NAMED[0].1 {
             return supported(time.kind, "INSTANT_SECONDS").and_then(|_| Value::new_text(&time.to_kind(TimeKind::Instant)?.text()?));
         }
-        let time = self.zone.filter(|_| is_instant).map_or(time, |zone| time.in_zone(zone));
+        let time = match self.zone {
+            Some(zone) if is_instant => time.in_zone(zone),
+            _ => time,
+        };
         let absent = self.absent_letters(time)?;
         let pruned = self.source.contains('[').then(|| DatePattern::clone(&self.pattern).without_optional(&absent));
         let (rules, id) = (time.zone.rules(), time.zone.region_id());
@@ -220,7 +223,9 @@ impl Formatter {
         }
         for (letter, _) in self.pattern.required_fields() {
             match LETTERS.iter().find(|(letters, _)| letters.contains(&letter)) {
-                Some((_, field)) => supported(time.kind, field).map(drop)?,
+                Some((_, field)) => {
+                    supported(time.kind, field)?;
+                }
                 None => throw!(DateTime, "Unable to extract ZoneId from temporal {}", time.text()?),
             }
         }

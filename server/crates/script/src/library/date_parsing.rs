@@ -91,13 +91,17 @@ fn resolve(formatter: &Formatter, mut parts: DateParts, text: &str) -> Flow<Time
     }
     let local = local_time(parts, formatter.resolver)?;
     let time = Time::of_local(kind, local, Zone::UTC)?;
-    if let Some(weekday) = weekday.filter(|_| matches!(kind, TimeKind::LocalDate | TimeKind::LocalDateTime))
+    if matches!(kind, TimeKind::LocalDate | TimeKind::LocalDateTime)
+        && let Some(weekday) = weekday
         && let found = field(time, "DAY_OF_WEEK")?
         && found != weekday
     {
         throw!(DateTime, "Conflict found: Field DayOfWeek {found} differs from DayOfWeek {weekday} derived from {}", local.date());
     }
-    let Some(zone) = named.or(formatter.zone).filter(|_| kind == TimeKind::LocalDateTime) else { return Ok(time) };
+    if kind != TimeKind::LocalDateTime {
+        return Ok(time);
+    }
+    let Some(zone) = named.or(formatter.zone) else { return Ok(time) };
     let placed = Time::of_local(TimeKind::Zoned, local, zone)?;
     Ok(match (zone.region_id(), formatter.zone) {
         // An offset before the region tells the instant, and which of two it is in an overlap.
@@ -126,7 +130,7 @@ fn local_time(mut parts: DateParts, resolver: Resolver) -> Flow<DateTime> {
     if resolver == Resolver::Lenient && parts.week.1.or(parts.iso_week.1).is_none() {
         let hour = parts.hour.unwrap_or_else(|| parts.hour_of_half.unwrap_or(0) + if parts.afternoon == Some(true) { 12 } else { 0 });
         let (year, day) = (parts.year.unwrap_or(1970), parts.day_of_year.or(parts.day).unwrap_or(1));
-        let month = parts.month.filter(|_| parts.day_of_year.is_none()).unwrap_or(1);
+        let month = if parts.day_of_year.is_none() { parts.month.unwrap_or(1) } else { 1 };
         return rolled_over([year, month, day, hour, parts.minute.unwrap_or(0), parts.second.unwrap_or(0), parts.nanos.unwrap_or(0)]);
     }
     let mut next_day = 0;

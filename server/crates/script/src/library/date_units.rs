@@ -125,7 +125,10 @@ fn duration(nanos: i128) -> Flow<Value> {
 
 /// Returns the nanoseconds of a text such as `P2DT3H4M5.25S`.
 fn parse_duration(text: &str) -> Option<i128> {
-    let parts = DURATION_TEXT.captures(text).filter(|_| !text.ends_with(['P', 'p', 'T', 't']))?;
+    if text.ends_with(['P', 'p', 'T', 't']) {
+        return None;
+    }
+    let parts = DURATION_TEXT.captures(text)?;
     let part = |number: usize| parts.get(number).map_or("", |part| part.as_str());
     let sign = |number: usize| if part(number).starts_with('-') { -1 } else { 1 };
     let mut nanos = sign(5) * format!("{:0<9}", part(6)).parse::<i128>().ok()?;

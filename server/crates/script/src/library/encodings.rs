@@ -40,7 +40,7 @@ pub(super) const STATICS: Statics = &[
         let part = |bits: u128, (digits, width): (&str, u32)| {
             Some(bits << width | u128::from_str_radix(digits, 16).ok().filter(|part| part >> width == 0)?)
         };
-        let bits = text.split('-').zip([32, 16, 16, 16, 48]).try_fold(0, part).filter(|_| text.split('-').count() == 5);
+        let bits = if text.split('-').count() == 5 { text.split('-').zip([32, 16, 16, 16, 48]).try_fold(0, part) } else { None };
         uuid(bits.ok_or_else(|| fault!(IllegalArgument, "Invalid UUID string: {text}"))?)
     }),
     ("Normalizer", "normalize/2", |call| Value::new_text(&normalized(call)?)),

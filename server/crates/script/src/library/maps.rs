@@ -18,7 +18,10 @@ pub(super) const MEMBERS: Members =
             Ok((is_found && call.this.map()?.put(call.arg(0), call.arg(2))?.is_some()).into())
         }),
         (MAP, "putAll/1", |call| {
-            void(call.args[0].map()?.entries()?.into_iter().try_for_each(|(key, value)| call.this.map()?.put(key, value).map(drop)))
+            for (key, value) in call.args[0].map()?.entries()? {
+                call.this.map()?.put(key, value)?;
+            }
+            Ok(Value::Null)
         }),
         (MAP, "remove/1", |call| Ok(call.this.map()?.remove(&call.args[0])?.into())),
         (MAP, "remove/2", |call| {
@@ -33,7 +36,10 @@ pub(super) const MEMBERS: Members =
         (MAP, "compute/2 computeIfAbsent/2 computeIfPresent/2 merge/3", compute),
         (MAP, "replaceAll/1", |call| {
             let map = call.this.map()?;
-            void(map.keys()?.into_iter().zip(super::iteration::mapped(call)?).try_for_each(|(key, value)| map.put(key, value).map(drop)))
+            for (key, value) in map.keys()?.into_iter().zip(super::iteration::mapped(call)?) {
+                map.put(key, value)?;
+            }
+            Ok(Value::Null)
         }),
         (MAP | ANY_LIST, "getByPath/1 getByPath/2", get_by_path),
         (ENTRY, "getKey/0", |call| call.this.row()?.get(0)),
@@ -96,7 +102,10 @@ pub(super) fn remove_from_origin(view: &List, item: &Value) -> Flow<()> {
         ListKind::Values => map.entries()?.into_iter().find(|(_, value)| value.is_same(item)).map(|(key, _)| key),
         _ => Some(item.row()?.get(0)?),
     };
-    key.map_or(Ok(()), |key| map.remove(&key).map(drop))
+    if let Some(key) = key {
+        map.remove(&key)?;
+    }
+    Ok(())
 }
 
 fn compute(call: &mut Call<'_, '_>) -> Flow<Value> {

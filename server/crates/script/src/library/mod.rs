@@ -189,7 +189,8 @@ impl Overloads {
     /// The static type of the result. It is known for strings and tokens only: a token filter cannot report an error at run time.
     pub(crate) fn result_type(&self, receiver: Type) -> Type {
         let is_known = receiver.families() & !(family::STRING | family::BUILDER | family::TOKEN) == 0;
-        match self.on(receiver.families()).filter(|_| is_known).map_or("", |method| method.name) {
+        let method = if is_known { self.on(receiver.families()) } else { None };
+        match method.map_or("", |method| method.name) {
             "length" | "indexOf" | "lastIndexOf" | "compareTo" | "hashCode" => Type::INT,
             "getPosition" | "getPositionIncrement" | "getPositionLength" | "getStartOffset" | "getEndOffset" => Type::INT,
             "isEmpty" | "contains" | "startsWith" | "endsWith" | "equals" | "equalsIgnoreCase" | "isKeyword" => Type::BOOLEAN,

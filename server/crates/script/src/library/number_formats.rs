@@ -133,7 +133,7 @@ impl NumberFormat {
             let scaled = double * self.format.factor;
             let shortest = decimals::parse(&format!("{scaled:e}"))?;
             let is_half = shortest.fractional_digit_count() == places + 1;
-            BigDecimal::try_from(scaled).ok().filter(|_| is_half).unwrap_or(shortest)
+            if is_half { BigDecimal::try_from(scaled).unwrap_or(shortest) } else { shortest }
         } else {
             decimals::parse(&number.string()?)? * BigDecimal::from(self.format.factor as i64)
         };
@@ -145,7 +145,8 @@ impl NumberFormat {
         let digits = self.format.leading_number(text).ok_or_else(|| fault!(Parse, "Unparseable number: \"{text}\""))?;
         let (digits, scale) = decimals::parse(&digits)?.into_bigint_and_scale();
         let number = BigDecimal::new(digits, scale + self.format.factor.log10().round() as i64);
-        match number.to_i64().filter(|_| number.is_integer()) {
+        let whole = if number.is_integer() { number.to_i64() } else { None };
+        match whole {
             _ if self.parses_decimals => decimals::value(number),
             Some(whole) => Ok(whole.into()),
             None => Ok(decimals::text(&number).parse::<f64>().ok().into()),

@@ -134,7 +134,7 @@ pub(super) fn parse_in_radix<T>(text: &str, base: i32, narrow: impl FnOnce(BigIn
     // The library also reads underscores, and takes quadratic time.
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
     let is_plain = digits.len() as u64 <= super::big_integers::DIGITS_MAX && digits.bytes().all(|digit| digit.is_ascii_alphanumeric());
-    let number = radix(base).filter(|_| is_plain).and_then(|radix| BigInt::from_str_radix(text, radix).ok());
+    let number = if is_plain { radix(base).and_then(|radix| BigInt::from_str_radix(text, radix).ok()) } else { None };
     number.and_then(narrow).ok_or_else(|| match base {
         10 => fault!(NumberFormat, "For input string: \"{text}\""),
         _ => fault!(NumberFormat, "For input string: \"{text}\" under radix {base}"),

@@ -50,7 +50,10 @@ pub(super) const STATICS: Statics = &[
         if !call.args[2].is_array() {
             return Err(call.args[2].class_cast_fault("java.lang.Object[]"));
         }
-        super::void((0..count).zip(copied).try_for_each(|(offset, item)| target.set(to.saturating_add(offset), item).map(drop)))
+        for (offset, item) in (0..count).zip(copied) {
+            target.set(to.saturating_add(offset), item)?;
+        }
+        Ok(Value::Null)
     }),
     ("Debug", "explain/1", |call| {
         let mut fault = fault!(Explain, "");

@@ -53,7 +53,8 @@ pub(super) const STATICS: Statics = &[
     ("Period", "from/1", |call| period(parts(&call.args[0])?)),
     ("Period", "parse/1", |call| {
         let text = call.text(0)?;
-        let Some(found) = PERIOD_TEXT.captures(text).filter(|_| !text.ends_with(['P', 'p'])) else {
+        let found = if text.ends_with(['P', 'p']) { None } else { PERIOD_TEXT.captures(text) };
+        let Some(found) = found else {
             throw!(DateTimeParse, "Text cannot be parsed to a Period");
         };
         let sign = if &found[1] == "-" { -1 } else { 1 };

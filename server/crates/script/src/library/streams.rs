@@ -37,7 +37,9 @@ pub(super) const MEMBERS: Members = &[
     // A sequential stream never combines.
     (STREAM, "collect/3", |call| {
         let result = call.machine.apply(&call.args[0], &[])?;
-        call.this.held_elements()?.into_iter().try_for_each(|item| call.machine.apply(&call.args[1], &[result.clone(), item]).map(drop))?;
+        for item in call.this.held_elements()? {
+            call.machine.apply(&call.args[1], &[result.clone(), item])?;
+        }
         Ok(result)
     }),
     (STREAM, "reduce/3", |call| {
@@ -133,5 +135,8 @@ pub(super) fn sum(element: Option<Primitive>, numbers: &[Value]) -> Flow<Value> 
 }
 
 pub(super) fn average(numbers: &[Value]) -> Flow<Option<f64>> {
-    Ok(sum(None, numbers)?.as_f64().filter(|_| !numbers.is_empty()).map(|total| total / numbers.len() as f64))
+    if numbers.is_empty() {
+        return Ok(None);
+    }
+    Ok(sum(None, numbers)?.as_f64().map(|total| total / numbers.len() as f64))
 }

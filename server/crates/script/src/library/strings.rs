@@ -163,7 +163,7 @@ fn index_of(text: &str, call: &Call<'_, '_>) -> Flow<Value> {
         text[from..].find(sought).map(|byte| from + byte)
     } else {
         let from = call.int_or(1, i32::MAX)?;
-        text[..text.floor_char_boundary(byte_at(text, from) + sought.len())].rfind(sought).filter(|_| from >= 0)
+        if from >= 0 { text[..text.floor_char_boundary(byte_at(text, from) + sought.len())].rfind(sought) } else { None }
     };
     found.map_or(Ok(Value::Int(-1)), |byte| length(&text[..byte]).map(Value::size))
 }

@@ -101,7 +101,7 @@ pub(super) fn offset_seconds(time: Time) -> Flow<i32> {
 fn standard_seconds(time: Time) -> Flow<i32> {
     let (rules, at) = (time.zone.rules(), Timestamp::from_second(time.seconds)?);
     let present = rules.to_offset_info(at);
-    let earlier = rules.preceding(at).find(|transition| !transition.dst().is_dst()).filter(|_| present.dst().is_dst());
+    let earlier = if present.dst().is_dst() { rules.preceding(at).find(|transition| !transition.dst().is_dst()) } else { None };
     Ok(earlier.map_or(present.offset(), |transition| transition.offset()).seconds())
 }
 

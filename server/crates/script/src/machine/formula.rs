@@ -222,7 +222,10 @@ fn leaf(node: &Node) -> Option<Compute> {
 impl Machine<'_> {
     #[inline]
     pub(super) fn try_formula(&mut self, expression: &Expression) -> Option<Number> {
-        let compute = expression.compute.filter(|_| !self.state.failed_formulas[expression.id])?;
+        let compute = expression.compute?;
+        if self.state.failed_formulas[expression.id] {
+            return None;
+        }
         let number = compute(self, expression);
         if number.is_none() {
             self.state.failed_formulas[expression.id] = true;

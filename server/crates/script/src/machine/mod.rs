@@ -174,5 +174,6 @@ fn new_array(element: Type, dimensions: &[Value]) -> Flow<Value> {
     let length = usize::try_from(length).map_err(|_| fault!(NegativeArraySize, "{length}"))?;
     budget::values(length)?;
     let items = (0..length).map(|_| new_array(element, inner)).collect::<Flow<_>>()?;
-    ListKind::Array(element.primitive().filter(|_| inner.is_empty())).of(items)
+    let primitive = if inner.is_empty() { element.primitive() } else { None };
+    ListKind::Array(primitive).of(items)
 }

@@ -43,7 +43,9 @@ pub(super) fn of_function(method: &Method, arguments: &[Expression]) -> Option<C
 
 /// The [`Compute`] for the distance from a field to a latitude and a longitude.
 pub(super) fn of_distance(receiver: &Expression, invocation: &Invocation) -> Option<Compute> {
-    (matches!(field_of(receiver), Some((_, FieldPart::All))) && all_fit(&invocation.arguments)).then_some(())?;
+    if !matches!(field_of(receiver), Some((_, FieldPart::All))) || !all_fit(&invocation.arguments) {
+        return None;
+    }
     Some(match invocation.methods.signature.as_str() {
         "arcDistance/2" => |run, call| run.points(call).and_then(|(own, other)| Number::double(distance(own, other))),
         "planeDistance/2" => |run, call| run.points(call).and_then(|(own, other)| Number::double(plane_distance(own, other))),
@@ -95,7 +97,9 @@ impl Machine<'_> {
     #[cold]
     fn parse_decay(&mut self, id: usize, function: &str, strings: [&Expression; 3]) -> Option<Decay> {
         let sites = &self.state.decay_sites;
-        (sites.len() < DECAY_SITES_MAX && sites.iter().all(|(known, ..)| *known != id)).then_some(())?;
+        if sites.len() >= DECAY_SITES_MAX || sites.iter().any(|(known, ..)| *known == id) {
+            return None;
+        }
         let [origin, scale, offset] = strings.map(|string| self.evaluate(string).ok());
         let parsed = Decay::parse(function, origin?.as_str()?, scale?.as_str()?, offset?.as_str()?).ok()?;
         self.state.decay_sites.push((id, self.state.params.version(), parsed));

@@ -55,7 +55,10 @@ impl Machine<'_> {
 
     /// Evaluates an expression for its effect.
     fn perform(&mut self, expression: &Expression) -> Flow<()> {
-        self.try_assignment(expression).map_or_else(|| self.evaluate(expression).map(drop), Ok)
+        if self.try_assignment(expression).is_none() {
+            self.evaluate(expression)?;
+        }
+        Ok(())
     }
 
     fn branch(&mut self, branches: &[(Expression, Vec<Statement>)], otherwise: &[Statement]) -> Flow<Outcome> {

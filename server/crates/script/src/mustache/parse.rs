@@ -27,7 +27,9 @@ impl<'a> Parser<'a> {
         while let Some((text, rest)) = self.rest.split_once(self.delimiters.0) {
             budget::tick();
             self.rest = rest;
-            parts.extend((!text.is_empty()).then(|| Part::Text(text.to_owned())));
+            if !text.is_empty() {
+                parts.push(Part::Text(text.to_owned()));
+            }
             let tag = self.tag()?;
             let mut letters = tag.chars();
             let (sigil, name) = (letters.next().ok_or_else(|| self.error("Empty mustache"))?, letters.as_str().trim());

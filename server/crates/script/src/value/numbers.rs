@@ -271,12 +271,12 @@ impl Value {
     }
 
     pub(crate) fn int(&self) -> Flow<i32> {
-        let number = self.as_i64().filter(|_| self.operand() <= Some(Primitive::Int));
+        let number = if self.operand() <= Some(Primitive::Int) { self.as_i64() } else { None };
         number.map(|number| number as i32).ok_or_else(|| self.cannot_cast(Type::INT, Cast::Implicit))
     }
 
     pub(crate) fn long(&self) -> Flow<i64> {
-        let number = self.as_i64().filter(|_| self.operand() <= Some(Primitive::Long));
+        let number = if self.operand() <= Some(Primitive::Long) { self.as_i64() } else { None };
         number.ok_or_else(|| self.cannot_cast(Type::Primitive(Primitive::Long), Cast::Implicit))
     }
 

@@ -52,6 +52,7 @@ impl Value {
     }
 
     pub(crate) fn set_field(&self, position: usize, value: Value) -> Flow<()> {
-        self.row()?.set(position as i32, value).map(drop)
+        self.row()?.set(position as i32, value)?;
+        Ok(())
     }
 }

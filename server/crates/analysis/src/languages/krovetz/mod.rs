@@ -88,7 +88,9 @@ fn plural(word: &str) -> Option<Outcome> {
 
 fn participle(word: &str, ending: &str) -> Option<Outcome> {
     let (stem, is_past) = (before(word, ending).filter(|stem| stem.len() > 2)?, ending == "ed");
-    if let Some(stem) = before(stem, "i").filter(|_| is_past) {
+    if is_past
+        && let Some(stem) = before(stem, "i")
+    {
         return Some(first_root(stem, &["ie"]).map_or_else(|| root_or_guess(stem, "y"), Root));
     }
     if (0..stem.len()).all(|at| is_consonant(stem, at)) {
@@ -114,7 +116,8 @@ fn ity(word: &str) -> Option<Outcome> {
     } else if stem.ends_with("iv") {
         Guess(format!("{stem}e"))
     } else {
-        root(word).filter(|_| !stem.ends_with("al")).map_or_else(|| Guess(stem.to_owned()), Root)
+        let known = if stem.ends_with("al") { None } else { root(word) };
+        known.map_or_else(|| Guess(stem.to_owned()), Root)
     })
 }
 

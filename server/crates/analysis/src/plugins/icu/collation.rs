@@ -115,7 +115,9 @@ fn packed(key: &[u8]) -> String {
             bits &= (1 << count) - 1;
         }
     }
-    out.extend(char::from_u32(bits << (15 - count)).filter(|_| count > 0));
+    if count > 0 {
+        out.extend(char::from_u32(bits << (15 - count)));
+    }
     out.push(if (1..8).contains(&count) { '\0' } else { '\u{1}' });
     out
 }

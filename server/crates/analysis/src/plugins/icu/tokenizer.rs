@@ -137,6 +137,8 @@ fn glued_word_ends(run: &str, start: usize) -> Vec<usize> {
         }
         at = end;
     }
-    ends.extend((at > start).then_some(at - start));
+    if at > start {
+        ends.push(at - start);
+    }
     ends
 }

@@ -152,7 +152,12 @@ pub(super) fn script_tag(script: Script) -> String {
 /// Returns the tag of a script or language, or the name as it is.
 fn tag(name: &str) -> String {
     let listed = NAMES.split(' ').filter_map(|entry| entry.split_once(':')).find(|(known, _)| *known == name);
-    let script = || PropertyParser::<Script>::new().get_loose(name).filter(|_| name.len() > 2).map(script_tag);
+    let script = || {
+        if name.len() <= 2 {
+            return None;
+        }
+        PropertyParser::<Script>::new().get_loose(name).map(script_tag)
+    };
     listed.map(|(_, tag)| tag.to_owned()).or_else(script).unwrap_or_else(|| name.replace('_', "-"))
 }
 

@@ -18,7 +18,9 @@ pub(in crate::plugins) struct BaseForm;
 
 impl WordFilter for BaseForm {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if let Some(base) = word.morpheme.as_ref().filter(|_| !word.keyword).and_then(|morpheme| morpheme.base_form()) {
+        if !word.keyword
+            && let Some(base) = word.morpheme.as_ref().and_then(|morpheme| morpheme.base_form())
+        {
             base.clone_into(&mut word.text);
         }
         FilterOutcome::Kept

@@ -65,7 +65,12 @@ pub(super) fn is_katakana(letter: char) -> bool {
 }
 
 pub(super) fn to_katakana(text: &str) -> String {
-    let katakana = |letter: char| char::from_u32(u32::from(letter) + 0x60).filter(|_| is_hiragana(letter)).unwrap_or(letter);
+    let katakana = |letter: char| {
+        if !is_hiragana(letter) {
+            return letter;
+        }
+        char::from_u32(u32::from(letter) + 0x60).unwrap_or(letter)
+    };
     text.chars().map(katakana).collect()
 }
 
@@ -104,7 +109,9 @@ pub(super) fn keystrokes(mut text: &str) -> Vec<String> {
         for (kana, keys) in table.clone() {
             let count = if kana.starts_with(['ヂ', 'ヅ']) || ["シ", "チ", "ツ"].contains(&kana.as_str()) { 1 } else { keys.len() };
             let doubled: Vec<String> = keys.iter().take(count).filter(doubles).map(|keys| format!("{}{keys}", &keys[..1])).collect();
-            table.extend((!doubled.is_empty()).then(|| (format!("ッ{kana}"), doubled)));
+            if !doubled.is_empty() {
+                table.insert(format!("ッ{kana}"), doubled);
+            }
         }
         table.extend(["ー", "・"].map(|mark| (mark.to_owned(), vec![mark.to_owned()])));
         table

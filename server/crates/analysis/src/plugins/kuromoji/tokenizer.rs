@@ -137,7 +137,11 @@ impl Japanese {
                 let kept = words.filter(|word| self.keeps(text, word.start));
                 out.extend(kept.map(|word| Word { morpheme: Some(Morpheme::japanese(&word.text, UNIGRAM)), ..word }));
             }
-            Origin::Known | Origin::Unknown => out.extend(self.keeps(text, node.start).then(|| self.word(text, node))),
+            Origin::Known | Origin::Unknown => {
+                if self.keeps(text, node.start) {
+                    out.push(self.word(text, node));
+                }
+            }
         }
     }
 

@@ -90,7 +90,9 @@ impl Lexicon {
             let Some((next, _)) = self.unit(base as usize + usize::from(byte) + 1).filter(|(_, check)| *check == base) else { return };
             base = next;
             let leaf = self.unit(base as usize).filter(|(value, check)| *check == base && value.cast_signed() < 0);
-            if let Some((value, _)) = leaf.filter(|_| text.is_char_boundary(length)) {
+            if let Some((value, _)) = leaf
+                && text.is_char_boundary(length)
+            {
                 let (first, count) = ((!value >> 8) as usize, (!value & 0xFF) as usize);
                 (first..first + count).filter_map(|number| self.entry(number)).for_each(|entry| visit(length, entry));
             }
@@ -137,7 +139,11 @@ impl Dictionary {
         let mut classes = Vec::new();
         for name in (0..class_count).map(|class| text_at(&characters, 4 + NAME_BYTES * class)) {
             let mut entries = Vec::new();
-            unknown.prefixes(name, |length, entry| entries.extend((length == name.len()).then_some(entry)));
+            unknown.prefixes(name, |length, entry| {
+                if length == name.len() {
+                    entries.push(entry);
+                }
+            });
             if entries.is_empty() {
                 return Err(format!("[unk.dic] has no entry for the class [{name}]").into());
             }

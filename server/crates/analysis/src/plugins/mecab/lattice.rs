@@ -81,7 +81,10 @@ impl Lattice {
 
     /// The word before a node; `None` at the start of the stretch.
     pub(in crate::plugins) fn before(&self, node: &Node) -> Option<Node> {
-        self.ending_at(node.from).get(node.previous).copied().filter(|_| node.from > self.start)
+        if node.from <= self.start {
+            return None;
+        }
+        self.ending_at(node.from).get(node.previous).copied()
     }
 
     /// The cost of the path to a node, and on to a word with the context `left`.

@@ -169,7 +169,7 @@ impl Korean {
             out.push_back(Word { morpheme: Some(Morpheme::korean(" ", "SP")), ..slice(text, node.from, node.start) });
         }
         let whole = slice(text, node.start, node.end);
-        let of_user = self.user.get(node.entry.id).filter(|_| node.entry.origin == Origin::User).cloned();
+        let of_user = if node.entry.origin == Origin::User { self.user.get(node.entry.id).cloned() } else { None };
         let morpheme = of_user.unwrap_or_else(|| Morpheme::korean(&whole.text, self.dictionary.features(node.entry)));
         let mut parts = if self.decompound == Decompound::None { Vec::new() } else { parts_of(text, &whole, &morpheme) };
         let whole = Word { morpheme: Some(morpheme), length: parts.len().max(1), ..whole };

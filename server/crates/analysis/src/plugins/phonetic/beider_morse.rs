@@ -69,7 +69,9 @@ impl BeiderMorse {
             let spaced = text.replace('-', " ");
             let name = spaced.trim();
             let after_word = name.split_once(' ').filter(|(first, _)| GENERIC_PREFIXES.split(' ').any(|prefix| prefix == *first));
-            match name.strip_prefix("d'").map(|rest| ("d", rest)).or(after_word).filter(|_| self.name_type.0 == "generic") {
+            let is_generic = self.name_type.0 == "generic";
+            let prefixed = if is_generic { name.strip_prefix("d'").map(|rest| ("d", rest)).or(after_word) } else { None };
+            match prefixed {
                 Some((prefix, rest)) => pending.extend([(format!("{prefix}{rest}"), None), (rest.to_owned(), None)]),
                 None => codes.extend(self.codes(name, languages.unwrap_or_else(|| self.guess(&text)))),
             }

@@ -48,7 +48,9 @@ fn rows(folder: &Path, name: &str) -> Result<Vec<Vec<String>>, Unusable> {
         }
         let unquoted = |word: &str| word.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(word).to_owned();
         let words: Vec<String> = line.split("//").next().unwrap_or_default().split_ascii_whitespace().map(unquoted).collect();
-        rows.extend((!words.is_empty()).then_some(words));
+        if !words.is_empty() {
+            rows.push(words);
+        }
     }
     Ok(rows)
 }
@@ -140,6 +142,9 @@ impl NameRules {
 
     /// The language whose rules a name in one of these languages is read with.
     pub(super) fn name_of(&self, languages: Languages) -> &str {
-        self.names.get(languages.trailing_zeros() as usize).filter(|_| languages.is_power_of_two()).map_or("any", String::as_str)
+        if !languages.is_power_of_two() {
+            return "any";
+        }
+        self.names.get(languages.trailing_zeros() as usize).map_or("any", String::as_str)
     }
 }

@@ -56,7 +56,8 @@ impl Koelner {
                 _ => rest.find(letters),
             };
             let found = self.variations.iter().find_map(|(letters, other)| Some((find(letters)?, *letters, *other)));
-            let Some((position, letters, other)) = found.filter(|_| spellings.len() < CODES_MAX) else {
+            let found = if spellings.len() < CODES_MAX { found } else { None };
+            let Some((position, letters, other)) = found else {
                 return spellings.into_iter().map(|spelling| spelling + rest).collect();
             };
             let before = &rest[..position];

@@ -46,7 +46,10 @@ pub trait Options<'a> {
 
     /// Reads a boolean.
     fn optional_flag(&self, key: &str) -> Result<Option<bool>> {
-        self.typed(key, "a boolean", |value| value.as_bool().or_else(|| value.as_str().filter(|_| Self::QUOTED_FLAGS)?.parse().ok()))
+        self.typed(key, "a boolean", |value| match value.as_str() {
+            Some(text) if Self::QUOTED_FLAGS => value.as_bool().or_else(|| text.parse().ok()),
+            _ => value.as_bool(),
+        })
     }
 
     /// Reads a boolean that is off by default.

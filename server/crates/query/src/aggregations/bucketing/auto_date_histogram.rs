@@ -229,9 +229,9 @@ impl Aggregation for AutoDateHistogramAggregation {
                 step = *fitting;
                 let mut joined: Vec<Bucket> = Vec::with_capacity(self.buckets);
                 for (at, bucket) in list.into_iter().enumerate() {
-                    match joined.last_mut().filter(|_| at % step != 0) {
-                        Some(last) => join(last, bucket, subs)?,
-                        None => joined.push(bucket),
+                    match joined.last_mut() {
+                        Some(last) if at % step != 0 => join(last, bucket, subs)?,
+                        _ => joined.push(bucket),
                     }
                 }
                 list = joined;
@@ -361,7 +361,9 @@ impl Collector for AutoDateHistogramCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        if let Some(block) = batch.block().filter(|_| batch.owning.highest() < OWNING_PER_BLOCK_MAX) {
+        if let Some(block) = batch.block()
+            && batch.owning.highest() < OWNING_PER_BLOCK_MAX
+        {
             let (mut owners, mut keys) = (0_u32, Vec::new());
             (0..batch.docs.len()).for_each(|at| owners |= 1_u32.wrapping_shl(batch.owning.of(at)));
             keys.extend(

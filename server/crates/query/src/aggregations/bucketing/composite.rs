@@ -189,7 +189,10 @@ impl Source {
             }
             _ => return None,
         };
-        Some(OrderedSource { column: field.column.clone().filter(|_| is_plain)?, keys, descending: self.descending })
+        if !is_plain {
+            return None;
+        }
+        Some(OrderedSource { column: field.column.clone()?, keys, descending: self.descending })
     }
 
     /// Converts this source's `after` value to a key.
@@ -218,7 +221,7 @@ impl Source {
                 Some(number) => number,
                 None => field.number_of(value, now_millis, None)? as u64,
             }),
-            _ => match value.as_i64().or_else(|| value.as_str().filter(|_| field.kind == ValuesKind::Long)?.parse().ok()) {
+            _ => match value.as_i64().or_else(|| if field.kind == ValuesKind::Long { value.as_str()?.parse().ok() } else { None }) {
                 Some(number) => Key::Long(number),
                 None => Key::Long(field.number_of(value, now_millis, self.values.zone.as_deref())? as i64),
             },
@@ -272,7 +275,8 @@ impl Aggregation for CompositeAggregation {
             };
             let field = source.values.resolve(kind, accepts, building)?;
             // Under several owning buckets, each has a page of its own.
-            ordered.push(field.as_ref().filter(|_| building.is_single).and_then(|field| source.ordered(field)));
+            let ordered_source = if building.is_single { field.as_ref().and_then(|field| source.ordered(field)) } else { None };
+            ordered.push(ordered_source);
             let given = self.after.as_ref().and_then(|after| after.get(&source.name));
             if let Some(after_all) = &self.after
                 && !after_all.contains_key(&source.name)
@@ -458,7 +462,8 @@ impl Collector for CompositeCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty())
+        if self.subs.is_empty()
+            && let Some(leaf) = self.leaf
             && let Some(counts) = self.combinations.count_segment(leaf, &docs)?
         {
             return self.add_counts(owning, counts);

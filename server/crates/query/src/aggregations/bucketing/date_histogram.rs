@@ -290,7 +290,8 @@ impl Collector for DateHistogramCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty())
+        if self.subs.is_empty()
+            && let Some(leaf) = self.leaf
             && let Some(counts) = self.intervals.of_segment(&mut self.values, leaf, &docs)?
         {
             return counts.iter().try_for_each(|(start, documents)| {

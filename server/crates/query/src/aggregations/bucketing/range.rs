@@ -271,7 +271,8 @@ impl Collector for RangeCollector<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         // The bounds of dates mostly move with the clock.
-        if let Some(leaf) = self.leaf.filter(|_| self.subs.is_empty() && !matches!(self.format, Format::Date { .. }))
+        if self.subs.is_empty() && !matches!(self.format, Format::Date { .. })
+            && let Some(leaf) = self.leaf
             && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {
             let bounds = self.bounds.iter().map(|range| (range.start.to_bits(), range.end.to_bits())).collect();

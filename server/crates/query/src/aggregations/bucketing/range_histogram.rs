@@ -40,7 +40,7 @@ impl Ranges {
     /// # Errors
     /// `missing` is set, which range fields do not support.
     pub(super) fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Result<Option<Self>> {
-        let name = values.field.as_deref().filter(|_| values.script.is_none()).unwrap_or_default();
+        let name = if values.script.is_none() { values.field.as_deref().unwrap_or_default() } else { "" };
         let bucket = context.shard.schema.mapping().field(name).map(|(_, bucket)| bucket);
         let Some((bucket, bound_type)) = bucket.and_then(|bucket| Some((bucket, bucket.field_type.bound_type()?))) else { return Ok(None) };
         if values.missing.is_some() {

@@ -84,7 +84,8 @@ impl Aggregation for SamplerAggregation {
         if let Some(Diversity { values, execution_hint, .. }) = &self.diversity {
             let field = values.resolve("diversified_sampler", Accepts::Anything, building)?;
             let Some(field) = field else { return Ok(Box::new(Unmapped)) };
-            if let Some(hint) = execution_hint.as_deref().filter(|_| field.kind == ValuesKind::Text)
+            if field.kind == ValuesKind::Text
+                && let Some(hint) = execution_hint.as_deref()
                 && !["map", "bytes_hash", "global_ordinals"].contains(&hint)
             {
                 let reason = format!("Unknown `execution_hint`: [{hint}], expected any of [map, bytes_hash, global_ordinals]");
@@ -181,7 +182,7 @@ impl Sample {
             });
         }
         self.list.truncate(size);
-        self.worst = self.list.last().copied().filter(|_| self.list.len() == size);
+        self.worst = if self.list.len() == size { self.list.last().copied() } else { None };
     }
 }
 

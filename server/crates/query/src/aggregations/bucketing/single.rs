@@ -145,7 +145,11 @@ impl Collector for SingleCollector<'_> {
             Accepting::Filter(filter) => filter.select(batch, &mut self.positions)?,
             Accepting::Missing(presence) => {
                 self.positions.clear();
-                presence.each(batch, &mut |at, values| self.positions.extend((values == 0).then_some(at as u32)))?;
+                presence.each(batch, &mut |at, values| {
+                    if values == 0 {
+                        self.positions.push(at as u32);
+                    }
+                })?;
             }
         }
         let accepted = self.chosen.select(batch, &self.positions);

@@ -191,9 +191,9 @@ struct First {
 
 impl TopKeywords<'_> {
     fn list_of(&self, segment: &Counted, wanted: usize) -> Result<Arc<Fullest>> {
-        let leaf = Some(SegmentContext::at(self.shard, segment.ord as u32)).filter(|_| segment.is_whole);
-        match (leaf, &self.field.column) {
-            (Some(leaf), Some(name)) => {
+        let leaf = SegmentContext::at(self.shard, segment.ord as u32);
+        match (segment.is_whole, &self.field.column) {
+            (true, Some(name)) => {
                 leaf.view.derived.get(FullestTerms { column: name.to_owned(), wanted }, Fullest::bytes, || segment.top_terms(wanted))
             }
             _ => segment.top_terms(wanted).map(Arc::new),
@@ -320,14 +320,20 @@ impl Collector for TopKeywords<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
+        if !self.is_counted {
+            return Ok(());
+        }
+        let Some(segment) = self.segments.last_mut() else { return Ok(()) };
         segment.allocate(&self.memory)?;
         count_all(&segment.ords, batch.docs, &mut self.read, Arc::make_mut(&mut segment.counts).as_mut_slice());
         Ok(())
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
+        if !self.is_counted {
+            return Ok(());
+        }
+        let Some(segment) = self.segments.last_mut() else { return Ok(()) };
         let Some(name) = &self.field.column else { return Ok(()) };
         let leaf = SegmentContext::at(self.shard, segment.ord as u32);
         let documents = leaf.segment.max_doc();

@@ -99,9 +99,9 @@ fn join(buckets: Vec<Bucket>, subs: &Tree) -> Result<Bucket> {
 fn join_runs(list: Vec<Bucket>, belongs: impl Fn(usize) -> bool, subs: &Tree) -> Result<Vec<Bucket>> {
     let mut runs: Vec<Vec<Bucket>> = Vec::new();
     for (at, bucket) in list.into_iter().enumerate() {
-        match runs.last_mut().filter(|_| belongs(at)) {
-            Some(run) => run.push(bucket),
-            None => runs.push(vec![bucket]),
+        match runs.last_mut() {
+            Some(run) if belongs(at) => run.push(bucket),
+            _ => runs.push(vec![bucket]),
         }
     }
     // A run of one bucket is left unchanged.

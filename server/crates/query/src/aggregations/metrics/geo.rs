@@ -163,7 +163,10 @@ impl Collector for PlacesCollector {
             }
             Geometries::Shapes(shapes) => batch.docs.iter().enumerate().try_for_each(|(at, doc)| {
                 let bounds = shapes.of(*doc).bounds();
-                let corners = [bounds.min, bounds.max].into_iter().filter(|_| bounds != Bounds::EMPTY);
+                if bounds == Bounds::EMPTY {
+                    return Ok(());
+                }
+                let corners = [bounds.min, bounds.max].into_iter();
                 corners.map(GeoPoint::from).try_for_each(|corner| add(at, corner))
             }),
         }

@@ -250,7 +250,7 @@ fn by_name(pairs: &[(f64, f64)], printer: &Printer) -> Value {
     let mut out = Map::new();
     for (key, value) in pairs {
         let name = java_double(*key);
-        let text = printer.number(*value).filter(|_| !value.is_nan()).map(|text| (format!("{name}_as_string"), text.into()));
+        let text = if value.is_nan() { None } else { printer.number(*value).map(|text| (format!("{name}_as_string"), text.into())) };
         out.insert(name, shown(*value));
         out.extend(text);
     }
@@ -260,7 +260,9 @@ fn by_name(pairs: &[(f64, f64)], printer: &Printer) -> Value {
 fn as_list(pairs: &[(f64, f64)], printer: &Printer) -> Value {
     let entry = |(key, value): &(f64, f64)| {
         let mut entry = json!({"key": number(*key), "value": shown(*value)});
-        if let Some(text) = printer.number(*value).filter(|_| !value.is_nan()) {
+        if !value.is_nan()
+            && let Some(text) = printer.number(*value)
+        {
             entry["value_as_string"] = text.into();
         }
         entry

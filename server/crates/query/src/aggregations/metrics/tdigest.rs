@@ -92,7 +92,9 @@ impl TDigest {
         let count = incoming.len();
         let (mut before, mut merged) = (0.0, Vec::<Centroid>::new());
         for (at, (mean, weight)) in incoming.into_iter().enumerate() {
-            let Some(last) = merged.last_mut().filter(|_| at > 1 && at + 1 < count) else {
+            let may_merge = at > 1 && at + 1 < count;
+            let last = if may_merge { merged.last_mut() } else { None };
+            let Some(last) = last else {
                 before += merged.last().map_or(0.0, |(_, weight)| *weight);
                 merged.push((mean, weight));
                 continue;

@@ -125,7 +125,7 @@ impl Aggregation for TopHitsAggregation {
         }
         let context = building.query.clone();
         let keys = self.sort.iter().map(|spec| SortKey::resolve(&context, spec)).collect::<Result<Vec<_>>>()?;
-        let rescored = context.search.filter(|_| self.source.is_by_score());
+        let rescored = if self.source.is_by_score() { context.search } else { None };
         let rescoring = Rescoring::new(&context, rescored.map_or(&[], |search| &search.rescore))?;
         Ok(Box::new(TopHitsCollector {
             asked: self,
@@ -161,7 +161,8 @@ impl Aggregation for TopHitsAggregation {
         let hits = if let Partial::Hits(hits) = partial { hits } else { Hits::default() };
         let shown: Vec<String> = hits.list.into_iter().skip(self.source.from()).take(self.source.size()).map(|hit| hit.json).collect();
         reducing.take(shown.iter().map(String::len).sum::<usize>() * TREE_BYTES)?;
-        let max_score = score_json(hits.max_score.filter(|_| self.shows_scores()));
+        let max_score = if self.shows_scores() { hits.max_score } else { None };
+        let max_score = score_json(max_score);
         Ok(Body::Hits(TopHits { total: hits.total, max_score, hits: shown }))
     }
 
@@ -237,12 +238,16 @@ impl TopHitsCollector<'_> {
 
     fn render(&self, mut hit: Hit) -> Result<String> {
         budget::tick();
-        hit.score = hit.score.filter(|_| self.asked.shows_scores());
+        if !self.asked.shows_scores() {
+            hit.score = None;
+        }
         if self.asked.source.is_by_score() {
             hit.sort.clear();
         }
         let ShardSearcher { shard, node, .. } = self.context.shard;
-        if let Some(node) = node.as_ref().filter(|_| hit.explanation.is_some()) {
+        if hit.explanation.is_some()
+            && let Some(node) = node.as_ref()
+        {
             hit.origin = Some(Box::new(HitOrigin { shard: format!("[{}][{}]", shard.index, shard.shard), node: node.to_string() }));
         }
         let format =
@@ -263,7 +268,7 @@ impl Collector for TopHitsCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let first = self.keys.first().zip(self.readers.first()).filter(|(_, reader)| reader.text_script().is_none());
-        let blocks = first.filter(|_| batch.docs.len() >= DENSE).and_then(|(key, reader)| key.blocks(reader).zip(batch.block()));
+        let blocks = if batch.docs.len() >= DENSE { first.and_then(|(key, reader)| key.blocks(reader).zip(batch.block())) } else { None };
         let first_keys = blocks.map(|(blocks, block)| {
             let mut keys = [0; BLOCK];
             blocks.read(block, &mut keys);

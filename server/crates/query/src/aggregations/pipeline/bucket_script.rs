@@ -92,7 +92,9 @@ impl Pipeline for BucketScript {
             let mut runner = reducing.runner(&self.script, &contexts::AGGREGATION_SELECTOR)?;
             for row in std::mem::take(&mut buckets.rows) {
                 self.bind(&row, &mut runner)?;
-                buckets.rows.extend(runner.run_bool(&mut NoDocument)?.then_some(row));
+                if runner.run_bool(&mut NoDocument)? {
+                    buckets.rows.push(row);
+                }
             }
             return Ok(());
         }

@@ -132,7 +132,7 @@ pub(super) fn format(params: &Params<'_>) -> Result<Option<DecimalFormat>> {
 
 /// Builds the single-value result of a pipeline aggregation.
 pub(super) fn simple(typed: &'static str, value: f64, format: Option<&DecimalFormat>) -> Metric {
-    let text = format.filter(|_| value.is_finite()).map(|format| format.print(value));
+    let text = if value.is_finite() { format.map(|format| format.print(value)) } else { None };
     let metric = Metric::single(typed, value.is_finite().then_some(value), text);
     Metric { numbers: vec![("value".into(), value)], ..metric }
 }
@@ -165,7 +165,10 @@ pub(super) fn in_order(mut left: Vec<PipelineEntry>, aggregations: &[&str]) -> R
 /// Splits a path into the name of a sibling aggregation and the path within each of its buckets. The separator is `>` or `.`.
 pub(super) fn into_buckets(path: &str, is_there: impl Fn(&str) -> bool) -> (&str, &str) {
     let (first, rest) = path.split_once('>').unwrap_or((path, ""));
-    let point = first.rfind('.').filter(|_| !is_there(first));
+    let point = match first.rfind('.') {
+        Some(at) if !is_there(first) => Some(at),
+        _ => None,
+    };
     match point.map(|at| path.split_at(at)).filter(|(name, _)| is_there(name)) {
         Some((name, rest)) => (name, rest.get(1..).unwrap_or_default()),
         None => (first, rest),

@@ -108,11 +108,13 @@ impl Pipeline for Derivative {
             if let Some(((before, before_key), (value, _))) = last.zip(now) {
                 let change = value - before;
                 let mut metric = simple("derivative", change, self.format.as_ref());
-                if let Some(unit) = self.unit.filter(|_| key > before_key) {
+                if let Some(unit) = self.unit
+                    && key > before_key
+                {
                     let normalized = change / ((key - before_key) / unit);
                     let shown = if normalized.is_finite() { number(normalized) } else { Value::Null };
                     metric.fields.insert("normalized_value".to_owned(), shown);
-                    let text = self.format.as_ref().filter(|_| normalized.is_finite()).map(|format| format.print(normalized));
+                    let text = if normalized.is_finite() { self.format.as_ref().map(|format| format.print(normalized)) } else { None };
                     metric.fields.extend(text.map(|text| ("normalized_value_string".to_owned(), text.into())));
                     metric.numbers.push(("normalized_value".into(), normalized));
                 }

@@ -143,7 +143,7 @@ fn percentiles(values: &[f64], percents: &[f64], keyed: bool, printer: &Printer)
         let rank = percent / 100.0 * values.len().saturating_sub(1) as f64;
         let value = values.get((rank + 0.5).floor() as usize).copied().unwrap_or(f64::NAN);
         let shown = if value.is_nan() { Value::Null } else { number(value) };
-        let text = printer.number(value).filter(|_| !value.is_nan());
+        let text = if value.is_nan() { None } else { printer.number(value) };
         let name = java_double(*percent);
         if keyed {
             by_name.insert(name.clone(), shown);

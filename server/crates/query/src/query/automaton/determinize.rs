@@ -50,9 +50,15 @@ impl Dfa {
     /// Returns the character that must follow in `state`, if there is no choice.
     pub(super) fn only_letter(&self, state: u32) -> Option<char> {
         let mut live = (0..self.alphabet.len()).filter(|symbol| self.next(state, *symbol) != DEAD);
-        let symbol = live.next().filter(|_| live.next().is_none() && !self.accepts(state))?;
+        let symbol = live.next()?;
+        if live.next().is_some() || self.accepts(state) {
+            return None;
+        }
         let letter = self.alphabet[symbol];
-        char::from_u32(letter).filter(|_| self.alphabet.get(symbol + 1) == Some(&(letter + 1)))
+        if self.alphabet.get(symbol + 1) != Some(&(letter + 1)) {
+            return None;
+        }
+        char::from_u32(letter)
     }
 
     /// Replaces the states that cannot lead to a match by [`DEAD`], so that a walk through a term dictionary stops there.
@@ -163,7 +169,9 @@ impl Nfa {
             let node = &mut self.nodes[number];
             if std::mem::replace(&mut node.visit, visit) != visit {
                 pending.extend(&node.epsilons);
-                subset.extend((number == ACCEPT || !node.edges.is_empty()).then_some(number));
+                if number == ACCEPT || !node.edges.is_empty() {
+                    subset.push(number);
+                }
             }
         }
         subset.sort_unstable();

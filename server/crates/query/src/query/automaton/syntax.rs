@@ -218,7 +218,7 @@ impl<'p> Parser<'p> {
     /// Reads the rest of `<1-100>`.
     fn interval(&mut self) -> Result<Expression> {
         let text = self.take_until(|letter| letter == '>');
-        let bounds = text.split_once('-').filter(|_| self.allows(INTERVAL));
+        let bounds = if self.allows(INTERVAL) { text.split_once('-') } else { None };
         let numbers = bounds.and_then(|(first, second)| {
             let (one, other) = (u64::from(integer(first)?), u64::from(integer(second)?));
             Some(Expression::numbers(one.min(other), one.max(other), (first.len() == second.len()).then_some(first.len())))

@@ -45,7 +45,10 @@ impl Query {
 
     /// Returns the scope of the queries inside this one, which itself runs in `scope`.
     pub(crate) fn inner_scope<'q>(&'q self, scope: Option<&'q str>) -> Option<&'q str> {
-        if let Some(nested) = self.downcast::<NestedQuery>() { Some(&nested.path) } else { scope.filter(|_| !self.is_join()) }
+        if let Some(nested) = self.downcast::<NestedQuery>() {
+            return Some(&nested.path);
+        }
+        if self.is_join() { None } else { scope }
     }
 }
 

@@ -70,9 +70,9 @@ impl Candidates<'_> {
     /// Yields the ordinals that it [accepts](Self::accepts). It goes through the vectors or the matches, whichever are fewer.
     fn accepted(&self) -> Box<dyn Iterator<Item = u32> + '_> {
         let count = self.vectors.docs().len();
-        match self.filtered.as_ref().filter(|_| self.matches() < Some(count)) {
-            Some(blocks) => Box::new(set_bits(blocks.as_flattened()).filter_map(|doc| self.vectors.ordinal_of(doc as DocId))),
-            None => Box::new((0..count as u32).filter(|ordinal| self.accepts(*ordinal))),
+        match &self.filtered {
+            Some(blocks) if self.matches() < Some(count) => Box::new(set_bits(blocks.as_flattened()).filter_map(|doc| self.vectors.ordinal_of(doc as DocId))),
+            _ => Box::new((0..count as u32).filter(|ordinal| self.accepts(*ordinal))),
         }
     }
 
@@ -127,7 +127,7 @@ impl<'n> Nearest<'n> {
     fn candidates(&self) -> Result<Vec<Candidates<'n>>> {
         let shard = self.context.shard;
         let filter = self.query.filter.as_ref().map(|(filter, json)| VectorFilter::of(self.context, filter, json)).transpose()?;
-        let nested = shard.schema.nested().filter(|_| self.context.scope.is_some());
+        let nested = if self.context.scope.is_some() { shard.schema.nested() } else { None };
         let mut segments = Vec::new();
         for leaf in SegmentContext::all(shard) {
             let Some(vectors) = leaf.view.vectors(self.field)? else { continue };

@@ -171,9 +171,11 @@ impl MoreLikeThis {
                     (most, found) = (doc_freq, Some((leaf, term)));
                 }
             }
-            best.extend(
-                found.filter(|_| self.filter.accepts_doc_freq(most)).map(|found| (found, tf_idf(*frequency, most, searcher.num_docs()))),
-            );
+            if let Some(found) = found
+                && self.filter.accepts_doc_freq(most)
+            {
+                best.push((found, tf_idf(*frequency, most, searcher.num_docs())));
+            }
         }
         self.filter.keep_best(&mut best);
         let weakest = best.last().map_or(1.0, |(_, score)| *score);

@@ -61,5 +61,7 @@ fn check_query(words: &[u64], context: &QueryContext<'_>) -> Result<()> {
         return Err(Error::illegal_argument(format!("the [{name}] query is unsupported inside a percolator query")));
     }
     let built = query.build(context);
-    context.failure.check().and(built.map(drop))
+    context.failure.check()?;
+    built?;
+    Ok(())
 }

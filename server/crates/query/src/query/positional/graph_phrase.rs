@@ -24,7 +24,7 @@ pub(in crate::query) fn graph_phrase(
     let builder = Builder { context, leaf, field };
     let mut clauses = Vec::with_capacity(parts.len());
     for (number, part) in parts.iter().enumerate() {
-        let expansions_max = expansions_max.filter(|_| number + 1 == parts.len());
+        let expansions_max = if number + 1 == parts.len() { expansions_max } else { None };
         let choices: Result<Vec<Spans>> = match part {
             Part::Stacked(words) => words.iter().map(|word| builder.word(word, expansions_max)).collect(),
             Part::Paths(paths) => paths.iter().map(|path| builder.path(path, expansions_max)).collect(),
@@ -58,7 +58,8 @@ impl Builder<'_> {
     fn path(&self, path: &[(usize, &str)], expansions_max: Option<usize>) -> Result<Spans> {
         let mut clauses = Vec::with_capacity(path.len());
         for (number, (_, word)) in path.iter().enumerate() {
-            clauses.push(self.word(word, expansions_max.filter(|_| number + 1 == path.len()))?);
+            let expansions_max = if number + 1 == path.len() { expansions_max } else { None };
+            clauses.push(self.word(word, expansions_max)?);
         }
         Ok(in_order(clauses))
     }

@@ -106,7 +106,9 @@ fn distribute(source: &Source, chosen: fn(usize) -> bool) -> Result<Vec<Source>>
         let choices = if chosen(number) { alternatives(input)? } else { vec![input.clone()] };
         // One single-term interval cannot hide another, so these stay in one disjunction.
         let (single, mut choices): (Vec<_>, Vec<_>) = choices.into_iter().partition(|choice| choice.least_length() == 1);
-        choices.extend((!single.is_empty()).then(|| any_of(single)));
+        if !single.is_empty() {
+            choices.push(any_of(single));
+        }
         size = size * choices.len() + copies.len() * choices.iter().map(Source::size).sum::<usize>();
         check_size(size)?;
         copies = copies.into_iter().flat_map(|copy| std::iter::repeat_n(copy, choices.len())).collect();

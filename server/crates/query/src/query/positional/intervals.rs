@@ -31,7 +31,10 @@ pub(super) struct IntervalsQuery {
 
 impl QueryBuilder for IntervalsQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let Some((leaf, field)) = searchable(context, &self.field)?.filter(|_| self.rule.is_mapped(context)) else { return Ok(nothing()) };
+        let Some((leaf, field)) = searchable(context, &self.field)? else { return Ok(nothing()) };
+        if !self.rule.is_mapped(context) {
+            return Ok(nothing());
+        }
         let source = self.rule.source(context, &self.field)?;
         let description = format!("{}:{}", leaf.path, source.describe());
         Ok(Box::new(PositionalQuery::new(context, field, source, None, &description)))

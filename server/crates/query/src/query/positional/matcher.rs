@@ -124,7 +124,9 @@ fn filter_by_script(runner: &mut Runner, spans: &[Span], out: &mut Vec<Span>) ->
     for span in spans {
         let entries = [("start", span.start), ("end", span.end - 1), ("gaps", span.slack)];
         runner.set(0, Value::object(entries.map(|(name, value)| (name, Value::from(value as i32))))?);
-        out.extend(runner.run_bool(&mut NoDocument)?.then_some(span));
+        if runner.run_bool(&mut NoDocument)? {
+            out.push(*span);
+        }
     }
     Ok(())
 }

@@ -95,7 +95,9 @@ pub(super) fn span_ordered(lists: &mut [List], gaps: &[i64], slop: i64, out: &mu
     while let Some(head) = lists[0].seek(start + gaps[0]) {
         start = start.max(head.start - gaps[0] - slop.clamp(0, LEADING_STARTS_MAX));
         let Some((end, slack)) = chain(lists, gaps, start) else { return };
-        out.extend((slack <= slop).then_some(Span { start, end, slack }));
+        if slack <= slop {
+            out.push(Span { start, end, slack });
+        }
         start += 1;
     }
 }
@@ -146,7 +148,11 @@ pub(super) fn unordered(lists: &mut [List], out: &mut Vec<Span>) {
 
 pub(super) fn span_unordered(lists: &mut [List], slop: i64, out: &mut Vec<Span>) {
     // Lucene scores an unordered match by its whole length.
-    let keep_near = |span: Span| out.extend((span.slack <= slop).then_some(Span { slack: span.length(), ..span }));
+    let keep_near = |span: Span| {
+        if span.slack <= slop {
+            out.push(Span { slack: span.length(), ..span });
+        }
+    };
     windows(lists, |span| (span.start, span.end), keep_near);
 }
 

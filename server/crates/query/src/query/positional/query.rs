@@ -131,7 +131,7 @@ impl PositionalQuery {
             weights: self.weights.clone(),
             least_length: self.source.least_length(),
             norms: norms(reader, self.field)?,
-            visible: reader.alive_bitset().filter(|_| self.hides_documents).cloned(),
+            visible: if self.hides_documents { reader.alive_bitset().cloned() } else { None },
             boost,
         })
     }

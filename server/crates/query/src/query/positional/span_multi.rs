@@ -29,7 +29,10 @@ fn pattern_of(query: &Query) -> Option<&PatternQuery> {
 
 /// Returns the field of a query that `span_multi` accepts.
 pub(super) fn field_of_multi_term(query: &Query) -> Option<&str> {
-    query.field().filter(|_| matches!(query.type_name, "range" | "fuzzy" | "prefix" | "wildcard" | "regexp"))
+    if !matches!(query.type_name, "range" | "fuzzy" | "prefix" | "wildcard" | "regexp") {
+        return None;
+    }
+    query.field()
 }
 
 pub(super) fn expand(context: &QueryContext<'_>, name: &str, query: &Query) -> Result<Spans> {
@@ -112,9 +115,9 @@ pub(super) fn indexed_prefix(context: &QueryContext<'_>, (leaf, field): (&LeafFi
     let mut documents = 0;
     for segment in searcher.segment_readers() {
         let mut scorer = weight.scorer(segment, 1.0).map_err(index_error)?;
-        documents += u64::from(match segment.alive_bitset().filter(|_| context.shard.hides_documents()) {
-            Some(visible) => scorer.count(visible),
-            None => scorer.count_including_deleted(),
+        documents += u64::from(match segment.alive_bitset() {
+            Some(visible) if context.shard.hides_documents() => scorer.count(visible),
+            _ => scorer.count_including_deleted(),
         });
     }
     spans.scoring_prefixes.insert((Term::from_field_text(field, &format!("{prefix}*")), documents));

@@ -23,7 +23,13 @@ impl BatchScoring {
     pub(crate) fn new(query: &FormulaQuery) -> Result<Self> {
         let inner = query.guarded_inner();
         let (inner_boost, _) = query.split_boost(1.0);
-        let score = if query.needs_score() { same_score(&*inner).filter(|_| inner_boost == 1.0) } else { Some(0.0) };
+        let score = if !query.needs_score() {
+            Some(0.0)
+        } else if inner_boost == 1.0 {
+            same_score(&*inner)
+        } else {
+            None
+        };
         let alike = match score {
             Some(score) => Some((Filter::of(&query.shard, &*inner)?, score)).filter(|(filter, _)| filter.is_known()),
             None => None,

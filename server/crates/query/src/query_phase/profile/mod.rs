@@ -119,8 +119,12 @@ impl Profile {
             (_, Some(_)) => ("collapse", "search_top_hits", self.collecting.nanos()),
             (_, None) => ("top_docs", "search_top_hits", self.collecting.nanos()),
         }];
-        stages.extend(source.aggregations.is_some().then(|| ("aggregate", "aggregation", self.aggregating.nanos())));
-        stages.extend((!source.rescore.is_empty()).then(|| ("rescore", "search_top_hits", self.rescoring.nanos())));
+        if source.aggregations.is_some() {
+            stages.push(("aggregate", "aggregation", self.aggregating.nanos()));
+        }
+        if !source.rescore.is_empty() {
+            stages.push(("rescore", "search_top_hits", self.rescoring.nanos()));
+        }
         let render = |(name, reason, nanos): &(&str, &str, u64)| json!({"name": name, "reason": reason, "time_in_nanos": nanos});
         let collector = match stages.as_slice() {
             [only] => render(only),

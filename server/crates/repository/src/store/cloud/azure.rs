@@ -61,7 +61,7 @@ pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>
             }
         }
     };
-    let file = variable("AZURE_FEDERATED_TOKEN_FILE").filter(|_| client.word(&AZURE_CREDENTIALS_SOURCE) == "web_identity");
+    let file = if client.word(&AZURE_CREDENTIALS_SOURCE) == "web_identity" { variable("AZURE_FEDERATED_TOKEN_FILE") } else { None };
     let credentials = outlasting_failures(token_file::guarded(Arc::clone(source.build().map_err(unusable)?.credentials()), file));
     let transport = Transport::new(http, Server::Azure(Arc::clone(&credentials), account));
     let builder = builder.with_credentials(credentials).with_skip_signature(true).with_retry(RETRIES);

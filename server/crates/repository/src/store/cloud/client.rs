@@ -87,7 +87,10 @@ impl<'a> Client<'a> {
     fn proxy(&self) -> Result<Option<Proxy>> {
         let Network { proxy_type, proxy_host, proxy_port, proxy_credentials, .. } = self.network;
         let scheme = self.word(proxy_type);
-        let Some(host) = self.text(proxy_host).filter(|_| scheme != "direct") else { return Ok(None) };
+        if scheme == "direct" {
+            return Ok(None);
+        }
+        let Some(host) = self.text(proxy_host) else { return Ok(None) };
         let port = proxy_port.explicit_for(self.name, self.node).unwrap_or_else(|| proxy_port.default_value());
         let malformed = |_| Error::illegal_argument(format!("[{}] is not a host", proxy_host.key_for(self.name)));
         let proxy = Proxy::all(format!("{scheme}://{host}:{port}")).map_err(malformed)?;

@@ -108,7 +108,8 @@ impl Cloud {
     }
 
     async fn put_once(&self, key: &str, bytes: Bytes) -> Result<()> {
-        self.bucket.put(&self.path(key)?, bytes.into()).await.map(drop).map_err(failed)
+        self.bucket.put(&self.path(key)?, bytes.into()).await.map_err(failed)?;
+        Ok(())
     }
 
     fn key(&self, path: &str) -> Option<String> {
@@ -193,7 +194,11 @@ impl Store for Cloud {
     }
 
     fn remove<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move { found(self.deleter.as_ref().unwrap_or(&self.bucket).delete(&self.path(key)?).await).map(drop) })
+        Box::pin(async move {
+            let deleter = self.deleter.as_ref().unwrap_or(&self.bucket);
+            found(deleter.delete(&self.path(key)?).await)?;
+            Ok(())
+        })
     }
 }
 

@@ -139,7 +139,10 @@ fn kms_context(settings: &Settings) -> Option<String> {
 }
 
 fn header_value(key: &str, value: &str) -> Result<HeaderValue> {
-    HeaderValue::from_str(value).ok().filter(|_| value.bytes().all(|byte| byte.is_ascii_graphic())).ok_or_else(|| unsupported(key, value))
+    if !value.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(unsupported(key, value));
+    }
+    HeaderValue::from_str(value).map_err(|_| unsupported(key, value))
 }
 
 fn unsupported(key: &str, value: &str) -> Error {

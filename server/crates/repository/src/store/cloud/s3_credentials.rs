@@ -132,7 +132,9 @@ fn profile(text: &str, name: &str) -> Option<AwsCredential> {
     for line in text.lines().map(str::trim) {
         if let Some(heading) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             section = heading.trim();
-        } else if let Some((field, value)) = line.split_once('=').filter(|_| section == name) {
+        } else if section == name
+            && let Some((field, value)) = line.split_once('=')
+        {
             let value = Some(value.trim().to_owned());
             match field.trim().to_ascii_lowercase().as_str() {
                 "aws_access_key_id" => key = value,
