@@ -137,29 +137,12 @@ fn vectors_cross_the_link_as_floats_and_survive_a_failback_and_a_split() {
 
 #[test]
 #[ignore = "ci"]
-fn vectors_are_rounded_on_request_once_every_follower_is_known_to_be_upgraded() {
-    let mut leader = TestNode::start(NODE, "rounding-leader");
-    let mut follower = TestNode::start(NODE, "rounding-follower");
-    leader.must(200, "PUT", "/plain", Some(&json!({"settings": {"number_of_replicas": 0}})));
-    follow(&leader, &follower, "plain", "plain");
-    await_verified(&follower, "plain");
-    follower.kill();
-    leader.kill();
-    leader.restart();
+fn vectors_are_rounded_on_request() {
+    let leader = TestNode::start(NODE, "rounding-leader");
+    let follower = TestNode::start(NODE, "rounding-follower");
     let mut body = index_body();
     body["settings"]["index.knn.derived_source.enabled"] = true.into();
-    let warning = |index: &str| {
-        let response = leader.client().send(&json_request("PUT", index, Some(&body))).unwrap();
-        assert_eq!(response.status, 200);
-        response.header("warning").map(str::to_owned)
-    };
-    // Only its retention lease tells of the follower.
-    assert!(warning("/earlier").unwrap().contains("is not known to be upgraded"));
-
-    follower.restart();
-    leader.must(201, "PUT", "/plain/_doc/1", Some(&json!({})));
-    level(&follower, "plain", 0);
-    assert_eq!(warning("/v"), None);
+    leader.must(200, "PUT", "/v", Some(&body));
     follow(&leader, &follower, "v", "v");
     leader.must(201, "PUT", "/v/_doc/1?refresh", Some(&json!({"v": doubles(1)})));
     let rounded: Value = serde_json::from_str(&serde_json::to_string(&floats(1)).unwrap()).unwrap();

@@ -11,7 +11,7 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, Settings, feature_level};
+use tandem_common::{Context, Error, Result, Settings};
 use tandem_state::command::{Command, UpdateClusterSettings};
 use tandem_state::resolve;
 use tandem_state::settings::{check_backpressure, check_cluster};
@@ -80,9 +80,6 @@ async fn change(services: &Services, context: &Context, body: Value, obeys_block
         refuse_static(settings, name)?;
         check_backpressure(settings)?;
         check_cluster(settings, name)?;
-        if let Some((key, _)) = settings.iter().find(|(key, _)| key.starts_with("search.insights.") && !key.contains('*')) {
-            services.cluster.state().require_feature_level(feature_level::HISTORY_AND_TOP_QUERIES, &format!("[{key}]"))?;
-        }
         context.warnings.extend(warnings(settings));
     }
     // The persistent and the transient remote cluster settings must each be valid on their own.

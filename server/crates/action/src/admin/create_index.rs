@@ -115,9 +115,11 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     let wanted = parse_active_shards(&state, &command, request.wait_for_active_shards.as_deref())?;
     let rule = command.mapping.token_rule();
     super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json(), rule).await?;
-    context.warnings.extend(rule.is_original().then(|| OLD_TOKENS.to_owned()));
+    if rule.is_original() {
+        context.warnings.extend([OLD_TOKENS.to_owned()]);
+    }
     context.warnings.extend(warnings(&command.settings));
-    super::vector_format::choose(services, context, &mut command).await;
+    super::vector_format::choose(&mut command);
     let uuid = command.uuid.clone();
     services.cluster.submit(context, Command::CreateIndex(command)).await?;
     let shards_acknowledged = wait_for_copies(services, context, &uuid, wanted).await;
@@ -219,8 +221,10 @@ impl NewIndex<'_> {
         let own = Settings::from_json(Parts::of(self.body)?.settings)?.with_index_prefix();
         let hidden = INDEX_HIDDEN.get(&own);
         let matched = state.name_for_templates(self.name);
-        let template = state.templates.composable_for(matched, hidden).filter(|_| !state.indices.contains_key(self.name));
-        if let Some((template, _)) = template.filter(|(_, template)| template.data_stream.is_some()) {
+        let template = state.templates.composable_for(matched, hidden);
+        if !state.indices.contains_key(self.name)
+            && let Some((template, _)) = template.filter(|(_, template)| template.data_stream.is_some())
+        {
             return Err(Error::illegal_argument(format!(
                 "cannot create index with name [{}], because it matches with template [{template}] that creates data streams only, use \
                  create data stream api instead",

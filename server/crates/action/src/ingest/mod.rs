@@ -6,13 +6,12 @@ use super::admin::publish::publish;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::MAX_INGEST_PROCESSORS;
-use tandem_common::{Context, Error, Result, feature_level, pattern};
+use tandem_common::{Context, Error, Result, pattern};
 use tandem_ingest::simulate::{self, SimulateRequest, Simulated};
 use tandem_ingest::{validate, warnings};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::ingest::IngestCommand;
-use tandem_state::definitions::all_processors;
 
 /// OpenSearch's limit on the length of a pipeline's id.
 const ID_BYTES_MAX: usize = 512;
@@ -31,9 +30,6 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
     let shown = context.warnings.clone();
     let checked = move || {
         validate(&id, &definition, &state.scripts, processors_max)?;
-        if all_processors(&definition).iter().any(|(kind, _)| *kind == "text_chunking") {
-            state.require_feature_level(feature_level::TEXT_CHUNKING, "the processor [text_chunking]")?;
-        }
         shown.extend(warnings(&definition));
         Ok(IngestCommand::Put { id, definition })
     };

@@ -69,14 +69,6 @@ pub fn pick(cluster: &ClusterService, filter: &str) -> Vec<NodeDescription> {
     chosen(all(cluster), filter, &cluster.local_node().id)
 }
 
-/// As [`pick`], without the nodes below a feature level.
-pub(super) fn pick_from_level(cluster: &ClusterService, filter: &str, level: u32) -> Vec<NodeDescription> {
-    let state = cluster.state();
-    let mut nodes = pick(cluster, filter);
-    nodes.retain(|node| state.nodes.get(&node.id).is_some_and(|member| member.feature_level >= level));
-    nodes
-}
-
 fn chosen(nodes: Vec<NodeDescription>, filter: &str, local: &NodeId) -> Vec<NodeDescription> {
     if filter.is_empty() {
         return nodes;

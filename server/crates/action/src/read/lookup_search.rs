@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{MAX_CLAUSE_COUNT, MAX_RESULT_WINDOW, MAX_TERMS_COUNT};
-use tandem_common::{Context, Error, Result, feature_level};
+use tandem_common::{Context, Error, Result};
 use tandem_query::{SearchSource, TrackTotalHits};
 use tandem_security::access;
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -21,7 +21,6 @@ const DEPTH_MAX: usize = 4;
 /// The search fails on any shard, or has more hits than it can return: a filter with a part of the terms would be wrong.
 #[tandem_common::boxed]
 pub(super) async fn sources(services: &Services, context: &Context, index: &str, body: &Value, depth: usize) -> Result<Bytes> {
-    services.cluster.state().require_feature_level(feature_level::LOOKUP_AND_SPARSE_QUERIES, "a terms lookup by [query]")?;
     if depth >= DEPTH_MAX {
         return Err(Error::illegal_argument(format!("terms lookups by query can be nested at most [{DEPTH_MAX}] deep")));
     }

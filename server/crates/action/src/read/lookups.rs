@@ -8,7 +8,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{ALLOW_EXPENSIVE_QUERIES, DERIVED_FIELDS};
-use tandem_common::{Context, Error, Result, feature_level, json};
+use tandem_common::{Context, Error, Result, json};
 use tandem_query::{Lookup, Query, SearchSource};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
@@ -40,7 +40,6 @@ pub(super) async fn resolve_in(
     source: &mut SearchSource,
 ) -> Result<()> {
     VectorQueries::count(services, searched, source);
-    check_feature_level(services, source)?;
     let mut lookups = Vec::new();
     source.visit_queries(&mut |query: &Query| lookups.extend(query.lookups()));
     filters.iter().chain(source.sort_filters()).for_each(|filter| of_query(filter, &mut lookups));
@@ -80,15 +79,6 @@ pub(super) async fn resolve_in(
         resolved.documents.push((lookup, document.as_deref().map(json::parse).transpose()?));
     }
     Ok(())
-}
-
-fn check_feature_level(services: &Services, source: &SearchSource) -> Result<()> {
-    let state = services.cluster.state();
-    let mut is_sparse = false;
-    if state.feature_level < feature_level::LOOKUP_AND_SPARSE_QUERIES {
-        source.visit_queries(&mut |query: &Query| is_sparse |= query.contains_any(&["neural_sparse"]));
-    }
-    if is_sparse { state.require_feature_level(feature_level::LOOKUP_AND_SPARSE_QUERIES, "the query [neural_sparse]") } else { Ok(()) }
 }
 
 async fn document(services: &Services, context: &Context, searched: &[&str], lookup: &Lookup) -> Result<Option<bytes::Bytes>> {

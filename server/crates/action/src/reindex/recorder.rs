@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::ids::random_text_id;
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, feature_level, log, retry};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, log, retry};
 use tandem_state::IndexMetadata;
 use tandem_state::by_query::{ByQueryReport, ByQueryStage, ByQueryTask, REPORT_INTERVAL, RecordByQuery};
 use tandem_state::command::Command;
@@ -126,7 +126,7 @@ async fn send(services: &Services, context: &Context, index: &Arc<IndexMetadata>
 #[tandem_common::boxed]
 pub(crate) async fn commit(services: &Services, index: IndexUuid, report: ByQueryReport) -> Result<()> {
     let state = services.cluster.state();
-    if state.archive.config.is_none() || state.feature_level < feature_level::BY_QUERY_RECORDS {
+    if state.archive.config.is_none() {
         return Ok(());
     }
     let mut earlier = None;
@@ -146,5 +146,6 @@ pub(crate) async fn commit(services: &Services, index: IndexUuid, report: ByQuer
         None => wants_point && services.restore_points.request().await,
     };
     let command = Command::RecordByQuery(Box::new(RecordByQuery { index, report, has_restore_point }));
-    services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, ATTEMPT_TIMEOUT), command).await.map(drop)
+    services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, ATTEMPT_TIMEOUT), command).await?;
+    Ok(())
 }

@@ -38,7 +38,7 @@ pub(super) async fn create_permitted(services: &Services, context: &Context, nam
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let mut index = backing_index(&state, name, 1, &state.templates.for_stream(state.name_for_templates(name))?.1.timestamp_field)?;
-    vector_format::choose(services, context, &mut index).await;
+    vector_format::choose(&mut index);
     let uuid = index.uuid.clone();
     let command = StreamCommand::Create { name: name.to_owned(), index: Box::new(index) };
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;

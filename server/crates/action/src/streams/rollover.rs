@@ -88,14 +88,16 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
         for condition in &conditions {
             let ((name, limit), is_met) = (condition.shown(), condition.is_met(age, contents));
             response.conditions.push((format!("[{name}: {limit}]"), is_met));
-            met_conditions.extend(is_met.then(|| (name.to_owned(), limit)));
+            if is_met {
+                met_conditions.insert(name.to_owned(), limit);
+            }
         }
     }
     if dry_run || (!conditions.is_empty() && met_conditions.is_empty()) {
         return Ok(response);
     }
     context.warnings.extend(warnings(&index.settings));
-    vector_format::choose(services, context, &mut index).await;
+    vector_format::choose(&mut index);
     let uuid = index.uuid.clone();
     let command = StreamCommand::Rollover(Box::new(Rollover { target, old: old.uuid.clone(), index, met_conditions }));
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;

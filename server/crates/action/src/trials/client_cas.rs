@@ -4,7 +4,7 @@ use super::{Kind, Trial};
 use crate::Services;
 use serde_json::Value;
 use tandem_common::settings::catalogue::HTTP_TRUSTED;
-use tandem_common::{Error, Result, feature_level};
+use tandem_common::{Error, Result};
 
 /// Returns a trial for each CA of this node, if applications use client certificates. Admin certificates belong to one cluster.
 pub(super) fn trials(services: &Services) -> Vec<Trial> {
@@ -12,7 +12,7 @@ pub(super) fn trials(services: &Services) -> Vec<Trial> {
     let Some(tls) = services.cluster.tls() else { return Vec::new() };
     let are_used =
         tls.requires_client_certificates() || state.security.as_ref().is_some_and(|document| signs_in_by_certificate(&document.config));
-    if !are_used || state.feature_level < feature_level::CA_ROTATION {
+    if !are_used {
         return Vec::new();
     }
     tls.client_cas().into_iter().map(|ca| Trial { kind: Kind::ClientCa, subject: ca.subject_dn, wanted: ca.fingerprint }).collect()

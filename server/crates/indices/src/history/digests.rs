@@ -15,7 +15,7 @@ use tandem_common::throttle::{Pacing, Throttle};
 use tandem_common::{Context, Error, Result, SeqNo, feature_level};
 use tandem_index::searcher::ShardSearcher;
 use tandem_proto::history as wire;
-use tandem_shard::delta::{Digest, DigestMethod, DigestScan};
+use tandem_shard::delta::{Digest, DigestScan};
 
 /// A pinned searcher is released after this long without a request.
 const IDLE_LIMIT: Duration = Duration::from_secs(300);
@@ -52,9 +52,8 @@ pub async fn pin(services: &HistoryServices, context: &Context, request: wire::P
     let searcher = shard.searcher();
     let (checkpoint, history_id) = (searcher.checkpoint.0, shard.history().history.to_string());
     let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher), None)?;
-    // Any node may pass a request for a digest on, and one of an earlier release would drop the method from it.
-    let knows_murmur = services.indices.cluster.state().feature_level >= feature_level::FAST_DIGESTS;
-    Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id, knows_murmur })
+    // A cluster of 0.13 asks for digests by another hash unless it is told this.
+    Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id, knows_murmur: true })
 }
 
 /// Releases a pinned searcher.
@@ -85,7 +84,12 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
     }
     let searcher = pinned_for(services.indices.searchers().get(request.pin_id)?, request.shard.as_ref())?;
     let range = SeqNo(request.from_seq_no)..=SeqNo(request.to_seq_no);
-    let mut reading = std::pin::pin!(of_range(&services.indices, searcher, range, method(request.by_murmur), &|_| {}));
+    // An empty range only keeps the pin alive. For any other, a digest by another hash would be taken for a difference.
+    if !request.by_murmur && !range.is_empty() {
+        return Err(Error::illegal_argument(feature_level::too_old("the follower")));
+    }
+
+    let mut reading = std::pin::pin!(of_range(&services.indices, searcher, range, &|_| {}));
     let digest = loop {
         match clock::timeout(KEEP_ALIVE, &mut reading).await {
             Some(digest) => break digest?,
@@ -94,11 +98,6 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
         }
     };
     Ok(wire::DigestRangeResponse { documents: digest.documents, sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()) })
-}
-
-/// Returns the method that a flag of the protocol stands for.
-pub fn method(by_murmur: bool) -> DigestMethod {
-    if by_murmur { DigestMethod::Murmur } else { DigestMethod::Fnv }
 }
 
 /// Returns the digest of the documents with sequence numbers in `range`, at the pace that the node allows. `progress` is called after
@@ -111,10 +110,9 @@ pub async fn of_range(
     indices: &IndicesService,
     searcher: ShardSearcher,
     range: RangeInclusive<SeqNo>,
-    method: DigestMethod,
     progress: &(dyn Fn(&DigestScan) + Sync),
 ) -> Result<Digest> {
-    let mut scan = DigestScan::new(searcher, range, method);
+    let mut scan = DigestScan::new(searcher, range);
     while !scan.is_done() {
         let bytes;
         (bytes, scan) = blocking::run_stoppable(Lane::Stores, move || Ok((scan.step()?, scan))).await?;

@@ -1,17 +1,13 @@
 //! What this node knows about the feature levels of the clusters that follow its cluster.
 //!
-//! A follower states its level in its calls, which are remembered in memory. After a restart, its retention leases show that it exists.
+//! A follower states its level in its calls, which are remembered in memory. After a restart, it is unknown until it calls again.
 
-use super::guard::lease_holder;
 use crate::IndicesService;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, IndexUuid, Subject, feature_level};
+use tandem_common::{Context, Subject};
 
-/// A cluster without a retention lease counts as a follower for this long after its last call. Rules poll more often.
-const FOLLOWER_TIMEOUT: Duration = Duration::from_secs(300);
 /// Beyond this number of clusters, the one that has been silent longest is forgotten.
 const CLUSTERS_MAX: usize = 1_000;
 /// A longer name is no cluster's UUID.
@@ -39,26 +35,8 @@ impl FollowerLevels {
     }
 }
 
-/// Returns the UUIDs of the follower clusters, each with a level that it has at least. That is 0 if nothing is known.
+/// Returns the highest level that each follower cluster has stated to this node, by UUID.
 pub fn known_followers(indices: &IndicesService) -> BTreeMap<String, u32> {
-    let mut levels = BTreeMap::new();
-    for (uuid, (level, called)) in &*indices.follower_levels().0.lock() {
-        // An upgraded cluster is always listed, because another node may know only its lease.
-        if *level >= feature_level::COMPACT_VECTORS || clock::now().saturating_duration_since(*called) < FOLLOWER_TIMEOUT {
-            levels.insert(uuid.clone(), *level);
-        }
-    }
-    let state = indices.cluster.state();
-    let uuids: Vec<IndexUuid> = state.indices.values().map(|index| index.uuid.clone()).collect();
-    for ((uuid, _), copy) in indices.open_copies(&uuids) {
-        // An older cluster is refused such an index.
-        let proves_level = state.index_by_uuid(&uuid).is_some_and(|index| index.mapping.compact_vectors());
-        for holder in copy.leases().iter().filter_map(|lease| lease_holder(&lease.id)) {
-            let level = levels.entry(holder.to_owned()).or_insert(0);
-            if proves_level {
-                *level = feature_level::COMPACT_VECTORS.max(*level);
-            }
-        }
-    }
-    levels
+    let clusters = indices.follower_levels().0.lock();
+    clusters.iter().map(|(uuid, (level, _))| (uuid.clone(), *level)).collect()
 }

@@ -142,7 +142,7 @@ pub(crate) fn is_lease_of(lease_id: &str, cluster_uuid: &str) -> bool {
 }
 
 /// Returns the UUID of the follower cluster that holds a lease.
-pub(super) fn lease_holder(lease_id: &str) -> Option<&str> {
+fn lease_holder(lease_id: &str) -> Option<&str> {
     lease_cluster(lease_id).map(|(_, uuid)| uuid)
 }
 

@@ -160,10 +160,10 @@ mod tests {
     #[test]
     fn a_pin_gives_way_only_when_its_holder_has_stopped_keeping_it_alive() {
         let (pins, before) = (pins(2), clock::now());
-        let [old, new] = [holder("old release", false), holder("new release", true)].map(|holder| pins.add(1, Some(holder)).unwrap());
+        let [files, delta] = [holder("files", false), holder("delta", true)].map(|holder| pins.add(1, Some(holder)).unwrap());
         let make_room = |now| pins.make_room_in(&mut pins.inner.lock(), Some(&holder("next", true)), now);
         assert!(make_room(before + SILENCE_MAX / 2).is_err());
         make_room(clock::now() + SILENCE_MAX).unwrap();
-        assert_eq!([old, new].map(|id| pins.get(id).is_ok()), [true, false]);
+        assert_eq!([files, delta].map(|id| pins.get(id).is_ok()), [true, false]);
     }
 }

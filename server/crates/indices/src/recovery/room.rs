@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use tandem_cluster::ClusterService;
 use tandem_common::env::fs;
-use tandem_common::{Result, blocking, feature_level};
+use tandem_common::{Result, blocking};
 use tandem_state::DiskUsage;
 use tandem_state::allocation::sizes::COUNTED_BYTES_MIN;
 use tandem_state::command::DiskShortage;
@@ -56,7 +56,7 @@ impl DiskRoom {
     /// The free space cannot be read.
     #[tandem_common::boxed]
     pub(super) async fn reserve(&self, folder: &Path, bytes: u64) -> Result<Result<Option<Reservation>, DiskShortage>> {
-        if bytes < COUNTED_BYTES_MIN || self.cluster.state().feature_level < feature_level::DISK_USAGE {
+        if bytes < COUNTED_BYTES_MIN {
             return Ok(Ok(None));
         }
         let _turn = self.turn.lock().await;

@@ -29,38 +29,15 @@ impl Digest {
     }
 }
 
-/// The hash of a document. Neither resists deliberate collisions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DigestMethod {
-    /// 128-bit FNV-1a, the only one that a cluster below feature level 13 knows. It multiplies once per byte.
-    Fnv,
-    /// 128-bit MurmurHash3.
-    Murmur,
-}
+/// Returns the 128-bit MurmurHash3 of a document. It does not resist deliberate collisions.
+fn hash_document(id: &[u8], found: &Found, source: &[u8]) -> u128 {
+    let numbers = [found.seq_no.0.to_le_bytes(), found.op_term.0.to_le_bytes(), found.version.to_le_bytes()];
 
-impl DigestMethod {
-    fn hash(self, id: &[u8], found: &Found, source: &[u8]) -> u128 {
-        let numbers = [found.seq_no.0.to_le_bytes(), found.op_term.0.to_le_bytes(), found.version.to_le_bytes()];
-        let numbers = numbers.as_flattened();
-        match self {
-            Self::Fnv => [id, numbers, source].into_iter().fold(FNV_BASIS, fnv),
-            Self::Murmur => {
-                let mut parts = [0; 56];
-                parts[..16].copy_from_slice(&murmur(id).to_le_bytes());
-                parts[16..40].copy_from_slice(numbers);
-                parts[40..].copy_from_slice(&murmur(source).to_le_bytes());
-                murmur(&parts)
-            }
-        }
-    }
-}
-
-const FNV_BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
-const FNV_PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
-
-fn fnv(hash: u128, bytes: &[u8]) -> u128 {
-    let length = (bytes.len() as u64).to_le_bytes();
-    length.iter().chain(bytes).fold(hash, |hash, byte| (hash ^ u128::from(*byte)).wrapping_mul(FNV_PRIME))
+    let mut parts = [0; 56];
+    parts[..16].copy_from_slice(&murmur(id).to_le_bytes());
+    parts[16..40].copy_from_slice(numbers.as_flattened());
+    parts[40..].copy_from_slice(&murmur(source).to_le_bytes());
+    murmur(&parts)
 }
 
 fn murmur(bytes: &[u8]) -> u128 {
@@ -72,7 +49,6 @@ fn murmur(bytes: &[u8]) -> u128 {
 pub struct DigestScan {
     searcher: ShardSearcher,
     range: RangeInclusive<SeqNo>,
-    method: DigestMethod,
     /// The first document of each block of documents.
     blocks: Vec<DocAddress>,
     blocks_done: usize,
@@ -82,10 +58,10 @@ pub struct DigestScan {
 
 impl DigestScan {
     /// Begins a scan. It reads nothing yet.
-    pub fn new(searcher: ShardSearcher, range: RangeInclusive<SeqNo>, method: DigestMethod) -> Self {
+    pub fn new(searcher: ShardSearcher, range: RangeInclusive<SeqNo>) -> Self {
         // A follower keeps its pin alive with an empty range.
         let blocks = if range.is_empty() { Vec::new() } else { searcher.blocks().collect() };
-        Self { searcher, range, method, blocks, blocks_done: 0, stored: StoredScan::default(), digest: Digest::default() }
+        Self { searcher, range, blocks, blocks_done: 0, stored: StoredScan::default(), digest: Digest::default() }
     }
 
     /// Returns the digest of the documents read so far.
@@ -108,7 +84,7 @@ impl DigestScan {
     /// # Errors
     /// The index cannot be read.
     pub fn step(&mut self) -> Result<u64> {
-        let Self { searcher, range, method, stored, digest, .. } = self;
+        let Self { searcher, range, stored, digest, .. } = self;
         stored.bytes_read = 0;
         while stored.bytes_read < STEP_BYTES
             && let Some(first) = self.blocks.get(self.blocks_done)
@@ -119,7 +95,7 @@ impl DigestScan {
                 let id = document.text(searcher.schema.id()).ok_or_else(|| not_whole(seq_no))?;
                 let source = document.bytes(searcher.schema.source()).unwrap_or_default();
                 digest.documents += 1;
-                digest.sum = digest.sum.wrapping_add(method.hash(id.as_bytes(), &searcher.found_at(address)?, source));
+                digest.sum = digest.sum.wrapping_add(hash_document(id.as_bytes(), &searcher.found_at(address)?, source));
                 Ok(())
             })?;
             self.blocks_done += 1;
@@ -131,7 +107,7 @@ impl DigestScan {
 /// Returns the digest of all documents.
 #[cfg(test)]
 pub(crate) fn of_all(searcher: &ShardSearcher) -> Digest {
-    let mut scan = DigestScan::new(searcher.clone(), super::ALL_OPERATIONS, DigestMethod::Murmur);
+    let mut scan = DigestScan::new(searcher.clone(), super::ALL_OPERATIONS);
     while !scan.is_done() {
         scan.step().unwrap();
     }
@@ -146,17 +122,15 @@ mod tests {
     #[test]
     fn every_part_of_a_document_changes_its_hash() {
         let found = Found { address: DocAddress::new(0, 0), seq_no: SeqNo(1), op_term: PrimaryTerm(1), version: 1 };
-        for method in [DigestMethod::Fnv, DigestMethod::Murmur] {
-            let hashes = std::collections::BTreeSet::from([
-                method.hash(b"a", &found, b"{}"),
-                method.hash(b"b", &found, b"{}"),
-                method.hash(b"a", &found, b"{ }"),
-                method.hash(b"{}", &found, b"a"),
-                method.hash(b"a", &Found { seq_no: SeqNo(2), ..found }, b"{}"),
-                method.hash(b"a", &Found { op_term: PrimaryTerm(2), ..found }, b"{}"),
-                method.hash(b"a", &Found { version: 2, ..found }, b"{}"),
-            ]);
-            assert_eq!(hashes.len(), 7);
-        }
+        let hashes = std::collections::BTreeSet::from([
+            hash_document(b"a", &found, b"{}"),
+            hash_document(b"b", &found, b"{}"),
+            hash_document(b"a", &found, b"{ }"),
+            hash_document(b"{}", &found, b"a"),
+            hash_document(b"a", &Found { seq_no: SeqNo(2), ..found }, b"{}"),
+            hash_document(b"a", &Found { op_term: PrimaryTerm(2), ..found }, b"{}"),
+            hash_document(b"a", &Found { version: 2, ..found }, b"{}"),
+        ]);
+        assert_eq!(hashes.len(), 7);
     }
 }

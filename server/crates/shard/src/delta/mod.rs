@@ -22,7 +22,7 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub use digest::{Digest, DigestMethod, DigestScan};
+pub use digest::{Digest, DigestScan};
 pub use messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
 pub use seq_no_set::SeqNoSet;
 pub use source::DeltaSource;

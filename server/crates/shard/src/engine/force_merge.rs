@@ -8,8 +8,7 @@ use tandem_common::env::simulation;
 use tantivy::index::{SegmentId, SegmentMeta};
 use tokio::sync::oneshot;
 
-/// In place of a number of segments, makes a force merge rewrite each segment that has deleted documents, and no other. Release 0.12 takes
-/// it for 1, which expunges them too.
+/// In place of a number of segments, makes a force merge rewrite each segment that has deleted documents, and no other.
 pub const ONLY_DELETES: usize = 0;
 
 impl Engine {
