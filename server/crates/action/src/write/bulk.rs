@@ -176,24 +176,28 @@ async fn run_once(
             continue;
         }
 
-        let mut asked = (write.index.clone(), write.id.clone());
+        // An error names the index and the id as the client gave them.
+        let mut requested_index = write.index.clone();
+        let mut requested_id = write.id.clone();
         let routing_bytes = write.routing.as_ref().map_or(0, String::len);
         let routed = unknown.check(&state, position).and_then(|()| route_item(&state, &missing, write, condition));
         let routed = routed.and_then(|routed| {
             // Any pipelines that ran were those of the old index. If an online reindex has switched since, the item must start over.
-            if let Some(old) = before.and_then(|before| before.indices.get(&routed.0.name)) {
-                state.refuse_altered(&old.uuid).inspect_err(|_| asked.0.clone_from(&old.name))?;
+            if let Some(old) = before.and_then(|before| before.indices.get(&routed.index.name)) {
+                state.refuse_altered(&old.uuid).inspect_err(|_| requested_index.clone_from(&old.name))?;
             }
 
-            let added = routed.2.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
+            let added = routed.item.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
             if added > UNCOUNTED_ROUTING_BYTES_MAX {
                 routing_memory.get_or_insert_with(|| services.enter(Action::BULK)).grow(added as u64)?;
             }
+
+            permissions.check_restrictions(routed.index, &routed.item.action)?;
             Ok(routed)
         });
 
-        match routed.and_then(|routed| permissions.check_restrictions(routed.0, &routed.2.action).map(|()| routed)) {
-            Ok((index, shard, item)) => {
+        match routed {
+            Ok(RoutedItem { index, shard, item }) => {
                 items.push(BulkItemResponse {
                     action,
                     index: index.name.clone(),
@@ -205,12 +209,12 @@ async fn run_once(
                     first_operation_id: ids::operation_id(),
                     ..ShardBulk::new(Arc::clone(index), shard, request.refresh)
                 });
-                group.fixed_mapping |= !permissions.may_add_fields(&asked.0);
+                group.fixed_mapping |= !permissions.may_add_fields(&requested_index);
                 group.items.push((position, item));
             }
             Err(mut error) => {
-                failures.admit(&mut asked.0, &mut asked.1, &mut error);
-                items.push(BulkItemResponse { action, index: asked.0, id: asked.1, outcome: Err(error) });
+                failures.admit(&mut requested_index, &mut requested_id, &mut error);
+                items.push(BulkItemResponse { action, index: requested_index, id: requested_id, outcome: Err(error) });
             }
         }
     }
@@ -220,6 +224,7 @@ async fn run_once(
     let shard_bulks = u32::try_from(groups.len()).unwrap_or(u32::MAX);
     let running =
         groups.into_iter().map(|group| write_shard(services, context, &state, ShardBulk { shard_bulks, ..group }, wanted, &unknown));
+
     for (position, outcome) in tandem_common::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
             item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));
@@ -241,9 +246,10 @@ async fn write_shard(
     wait_for: Option<&str>,
     unknown: &UnknownNames,
 ) -> Vec<Outcome> {
-    match forward::applies(state, &bulk.index) {
-        true => forward::execute(services, context, bulk, wait_for, unknown).await,
-        false => route::execute(services, context, bulk, wait_for).await,
+    if forward::applies(state, &bulk.index) {
+        forward::execute(services, context, bulk, wait_for, unknown).await
+    } else {
+        route::execute(services, context, bulk, wait_for).await
     }
 }
 
@@ -272,11 +278,13 @@ async fn create_missing(services: &Services, context: &Context, batch: &Batch, u
     let state = services.cluster.state();
     let mut missing: BTreeMap<String, Error> = BTreeMap::new();
     let mut seen: BTreeSet<&str> = BTreeSet::new();
+
     for (position, item) in batch.writes.iter().enumerate() {
         // A delete creates an index only with external versioning, because its version must be recorded.
         let versioned = item.versioning.version_type != VersionType::Internal;
         let creates = !matches!(item.action, DocumentAction::Delete) || versioned;
         let is_first = creates && !item.require_alias && !batch.settled.contains_key(&position) && seen.insert(&item.index);
+
         if is_first
             && !index_names::exists(&state, &item.index)
             && let Err(error) = auto_create(services, context, &item.index, unknown.get(position)).await
@@ -319,20 +327,29 @@ pub(super) async fn create_here(services: &Services, context: &Context, name: &s
 /// Whether `action.auto_create_index` allows creating this index. The setting is a boolean, or patterns with `+` and `-`.
 fn auto_create_allowed(rule: &str, name: &str) -> bool {
     match rule {
-        "true" => true,
-        "false" => false,
-        patterns => patterns
-            .split(',')
-            .map(str::trim)
-            .find_map(|signed| {
-                let (bare, allowed) = match signed.strip_prefix('-') {
-                    Some(bare) => (bare, false),
-                    None => (signed.strip_prefix('+').unwrap_or(signed), true),
-                };
-                pattern::matches(bare, name).then_some(allowed)
-            })
-            .unwrap_or(false),
+        "true" => return true,
+        "false" => return false,
+        _ => {}
     }
+
+    // The first pattern that matches decides.
+    for signed in rule.split(',').map(str::trim) {
+        let (bare, allowed) = match signed.strip_prefix('-') {
+            Some(bare) => (bare, false),
+            None => (signed.strip_prefix('+').unwrap_or(signed), true),
+        };
+        if pattern::matches(bare, name) {
+            return allowed;
+        }
+    }
+    false
+}
+
+/// An item with the shard that it belongs to.
+struct RoutedItem<'s> {
+    index: &'s Arc<IndexMetadata>,
+    shard: u32,
+    item: ShardItem,
 }
 
 /// Routes an item to its index and shard, and runs the checks that do not need the shard.
@@ -341,7 +358,7 @@ fn route_item<'s>(
     missing: &BTreeMap<String, Error>,
     write: DocumentWrite,
     condition: Condition,
-) -> Result<(&'s Arc<IndexMetadata>, u32, ShardItem)> {
+) -> Result<RoutedItem<'s>> {
     if let Some(error) = missing.get(&write.index) {
         return Err(error.clone());
     }
@@ -379,7 +396,7 @@ fn route_item<'s>(
     let id = write.id.unwrap_or_else(ids::next_document_id);
     let shard = resolve::shard_of(index, &id, write.routing.as_deref());
     let item = ShardItem { id, generated, action: write.action, routing: write.routing, condition };
-    Ok((index, shard, item))
+    Ok(RoutedItem { index, shard, item })
 }
 
 #[cfg(test)]

@@ -162,8 +162,8 @@ impl ChainPlanner {
             && KNN_DERIVED_SOURCE.get(&self.index.settings)
             && let Some(rounded) = round_vectors(&self.index.mapping, source)
         {
-            if let Some((_, shown)) = shown {
-                shown.clone_from(&rounded);
+            if let Some(shown) = shown {
+                shown.source.clone_from(&rounded);
             }
             *source = rounded;
         }
@@ -206,6 +206,7 @@ impl Chain {
             Condition::None | Condition::IfSeqNo { .. } => before.unwrap_or(0).saturating_add(1),
         };
         self.predecessor = Some(Predecessor { position, version });
+
         self.document = Ok(match kind {
             WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
                 Some(GetResult { version, seq_no: SeqNo::UNASSIGNED, op_term: PrimaryTerm(0), routing, source: source.clone() })

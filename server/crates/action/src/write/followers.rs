@@ -117,7 +117,11 @@ impl<'a> FollowerWait<'a> {
             }
             Ok(WaitStep::Waits(group.peer.name.clone()))
         };
-        self.until(&poll).await?.map_or(Ok(()), |name| Err(Error::NothingWritten { reason: self.disconnected(&name) }))
+
+        match self.until(&poll).await? {
+            None => Ok(()),
+            Some(name) => Err(Error::NothingWritten { reason: self.disconnected(&name) }),
+        }
     }
 
     /// Waits until every required follower has confirmed `seq_no`. Warns the client about synchronous followers that were not waited for.

@@ -9,7 +9,7 @@ mod parsing;
 mod partial_document;
 mod permissions;
 mod pipelines;
-pub(crate) mod refresh;
+pub mod refresh;
 pub mod replay;
 mod retries;
 pub mod route;
@@ -22,7 +22,7 @@ mod update_body;
 mod update_script;
 mod validation;
 pub mod versioning;
-pub(crate) mod wire;
+mod wire;
 
 pub use refresh::on_follower as refresh_follower;
 

@@ -67,15 +67,18 @@ impl RunParser<'_> {
         if self.fixed_mapping {
             return Err(permissions::mapping_refusal());
         }
+
         for _ in 0..=MAPPING_ROUNDS_MAX {
             let Some(update) = operation.dynamic_update() else { return Ok(operation) };
             if let Some((_, error)) = refused.iter().find(|(body, _)| body == update) {
                 return Err(error.clone());
             }
+
             // If another request has mapped some of the fields meanwhile, the rest is a new update, which may succeed.
             if let Err(error) = put_mapping::add_fields(self.services, self.context, self.index, update).await {
                 refused.push((update.clone(), error));
             }
+
             put_mapping::apply_to_shard(&self.services.cluster.state(), self.shard);
             operation = parse(self.shard, operation.into_operation(), self.services.background_limits())?;
         }

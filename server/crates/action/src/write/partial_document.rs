@@ -10,6 +10,7 @@ const SEARCHED_CHANGES_MAX: usize = 16;
 pub(super) fn merge<'a>(document: &mut Fields<'a>, changes: Fields<'a>) -> bool {
     let positions: Option<HashMap<_, _>> =
         (changes.len() > SEARCHED_CHANGES_MAX).then(|| document.iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect());
+
     let mut changed = false;
     for (key, change) in changes {
         let position = match &positions {
@@ -21,6 +22,7 @@ pub(super) fn merge<'a>(document: &mut Fields<'a>, changes: Fields<'a>) -> bool 
             changed = true;
             continue;
         };
+
         match (&mut present.value, change.value) {
             (NodeValue::Object(inner), NodeValue::Object(change)) => changed |= merge(inner, change),
             (present, change) if is_same(present, &change) => {}

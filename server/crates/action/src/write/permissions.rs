@@ -52,6 +52,7 @@ impl<'a> Permissions<'a> {
         if self.is_unchecked() || !matches!(action, DocumentAction::Update(_)) {
             return Ok(());
         }
+
         let services = self.services;
         let context = self.context;
         remembered(&mut self.may_update, &index.name, || match access::restrictions(&services.access, context, index)? {

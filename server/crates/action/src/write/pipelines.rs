@@ -47,7 +47,7 @@ struct Plan {
 
 impl Plan {
     fn of_settings(state: &ClusterState, settings: &Settings) -> Plan {
-        let obeyed = |id: &str| named(id).filter(|_| !state.awaited_pipelines.contains(id));
+        let obeyed = |id: &str| if state.awaited_pipelines.contains(id) { None } else { named(id) };
         Plan { first: obeyed(DEFAULT_PIPELINE.text(settings)), last: obeyed(FINAL_PIPELINE.text(settings)) }
     }
 
@@ -71,17 +71,19 @@ fn named(id: &str) -> Option<Arc<str>> {
 
 /// Caches the plan of each index name.
 #[derive(Default)]
-struct Plans(BTreeMap<String, Plan>);
+struct Plans {
+    by_name: BTreeMap<String, Plan>,
+}
 
 impl Plans {
     fn of(&mut self, state: &ClusterState, name: &str) -> Plan {
-        if let Some(known) = self.0.get(name) {
+        if let Some(known) = self.by_name.get(name) {
             return known.clone();
         }
         let plan = Plan::of_name(state, name);
         // A pipeline may make up a name of megabytes for each document.
         if name.len() <= index_names::NAME_BYTES_MAX {
-            self.0.insert(name.to_owned(), plan.clone());
+            self.by_name.insert(name.to_owned(), plan.clone());
         }
         plan
     }
@@ -178,6 +180,7 @@ async fn run_chunk(
 ) -> (Vec<usize>, Result<Done>) {
     let positions: Vec<usize> = jobs.iter().map(|job| job.position).collect();
     let shared = Arc::clone(&service);
+
     let work = move || {
         let mut worker = Worker { execution: Execution::new(&shared, &state), state: &state, plans: Plans::default() };
         let mut done = Vec::with_capacity(jobs.len());
@@ -187,6 +190,7 @@ async fn run_chunk(
             } else {
                 Err(Error::Rejected { reason: "the request timed out before the pipelines of the document ran".to_owned() })
             };
+
             if let Err(error) = &mut verdict {
                 job.write.routing = None;
                 failures.admit(&mut job.write.index, &mut job.write.id, error);
@@ -195,6 +199,7 @@ async fn run_chunk(
         }
         Ok((done, memory))
     };
+
     (positions, service.in_turn(work).await)
 }
 
@@ -214,7 +219,10 @@ fn settle(batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<
         Ok(Verdict::Drop) => Some(Ok(WriteResponse::dropped(&write.index, write.id.as_deref(), unset_version(&write)))),
         Err(error) => Some(Err(error)),
     };
-    batch.settled.extend(outcome.map(|outcome| (position, outcome)));
+
+    if let Some(outcome) = outcome {
+        batch.settled.insert(position, outcome);
+    }
     batch.writes[position] = write;
 }
 
@@ -293,7 +301,7 @@ impl Worker<'_> {
         let versioning = Versioning {
             if_seq_no: changed.if_seq_no.or(write.versioning.if_seq_no),
             if_primary_term: changed.if_primary_term.or(write.versioning.if_primary_term),
-            version: changed.version.filter(|_| version_type != VersionType::Internal),
+            version: if version_type == VersionType::Internal { None } else { changed.version },
             version_type,
         };
         write.versioning = versioning.checked()?;
@@ -308,6 +316,7 @@ impl Worker<'_> {
         let root = json::parse_tree(body)?;
         let original = root.get(key).ok_or_else(|| Error::internal("the update has no document to insert"))?;
         let Some(source) = self.in_place(plan, metadata, original)? else { return Ok(None) };
+
         let changed = json::parse_tree(&source)?;
         let mut fields = Vec::new();
         for field in root.fields() {

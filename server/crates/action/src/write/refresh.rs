@@ -1,9 +1,8 @@
 //! Makes a write searchable on every started copy, by forcing a refresh or waiting for one.
 
 use crate::{RefreshPolicy, Services};
-use std::sync::Arc;
 use tandem_cluster::ClusterService;
-use tandem_common::{Context, Error, Result, SeqNo};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_indices::ShardKey;
 use tandem_proto::shard as wire;
 use tandem_shard::IndexShard;
@@ -14,7 +13,8 @@ pub(super) async fn everywhere(
     cluster: &ClusterService,
     context: &Context,
     index: &IndexMetadata,
-    (number, shard): (u32, &Arc<IndexShard>),
+    number: u32,
+    shard: &IndexShard,
     at_least: SeqNo,
     policy: RefreshPolicy,
 ) -> Result<()> {
@@ -36,14 +36,18 @@ pub(super) async fn everywhere(
         let request = wire::RefreshRequest { index_uuid: index.uuid.to_string(), shard: number, at_least: at_least.0, wait };
         let calls = cluster.peers().shards(&address);
         let outcome = cluster.while_member(&address, calls.refresh(request, context.remaining())).await;
+
         // Ignore the failure of a copy that is not started now: it serves no searches.
         let now = cluster.state();
         let copies = now.copies(&index.uuid, number);
         let serves = copies.iter().any(|other| other.is_started() && other.allocation_id == copy.allocation_id);
-        outcome.map(|_| ()).or_else(|error| if serves { Err(error) } else { Ok(()) })
+        match outcome {
+            Err(error) if serves => Err(error),
+            _ => Ok(()),
+        }
     });
 
-    let here = one(shard, context, at_least, wait);
+    let here = on_copy(shard, context, at_least, wait);
     let (here, elsewhere) = tokio::join!(here, tandem_common::join_all(elsewhere));
     here?;
     for outcome in elsewhere {
@@ -52,15 +56,24 @@ pub(super) async fn everywhere(
     Ok(())
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Makes what a primary has committed searchable on every copy that it counts as in sync.
+    RefreshInSync(uuid: IndexUuid, shard: u32) -> (), "RefreshInSync" => "Done" { in_sync(services, context, (uuid, shard)).await }
+}
+
 /// Makes the committed operations of the primary on this node searchable on every started or in-sync replica.
-pub(crate) async fn in_sync(services: &Services, context: &Context, key: ShardKey) -> Result<()> {
+async fn in_sync(services: &Services, context: &Context, key: ShardKey) -> Result<()> {
     let shard = services.indices.serving(context, &key).await?;
     let state = services.cluster.state();
-    let Some(index) = state.index_by_uuid(&key.0) else { return Ok(()) };
+    let (uuid, number) = key;
+    let Some(index) = state.index_by_uuid(&uuid) else { return Ok(()) };
+
     // The replicas of a delayed follower cannot go above its ceiling.
     let committed = shard.history().global_checkpoint;
     let committed = shard.ceiling().map_or(committed, |ceiling| ceiling.min(committed));
-    everywhere(&services.cluster, context, index, (key.1, &shard), committed, RefreshPolicy::Immediate).await
+    everywhere(&services.cluster, context, index, number, &shard, committed, RefreshPolicy::Immediate).await
 }
 
 /// Makes operations up to `at_least` searchable on every started copy of a follower shard, once they have arrived from its leader.
@@ -87,12 +100,13 @@ pub async fn on_follower(
         asked.push(async move {
             if is_local {
                 let shard = services.indices.serving(context, &key).await?;
-                return one(&shard, context, at_least, wait).await;
+                return on_copy(&shard, context, at_least, wait).await;
             }
-            let request = wire::RefreshRequest { index_uuid: key.0.to_string(), shard: number, at_least: at_least.0, wait };
+            let request = wire::RefreshRequest { index_uuid: index.uuid.to_string(), shard: number, at_least: at_least.0, wait };
             let calls = services.cluster.peers().shards(&address);
-            services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await.map(drop)
-        });
+            services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await?;
+            Ok(())
+            });
     }
 
     if asked.is_empty() {
@@ -102,9 +116,17 @@ pub async fn on_follower(
 }
 
 /// Makes operations up to `at_least` searchable on one copy. With `wait`, waits for a refresh instead of forcing one.
-pub(crate) async fn one(shard: &IndexShard, context: &Context, at_least: SeqNo, wait: bool) -> Result<()> {
-    match wait {
-        true => shard.wait_refreshed(at_least, context.deadline).await,
-        false => shard.refresh_at(at_least, context.deadline).await,
-    }
+async fn on_copy(shard: &IndexShard, context: &Context, at_least: SeqNo, wait: bool) -> Result<()> {
+    if wait { shard.wait_refreshed(at_least, context.deadline).await } else { shard.refresh_at(at_least, context.deadline).await }
+}
+
+/// Handles another node's request to make an operation searchable on a local copy.
+///
+/// # Errors
+/// The copy is not on this node, or the deadline passes.
+#[tandem_common::boxed]
+pub async fn answer_refresh(services: &Services, context: &Context, request: wire::RefreshRequest) -> Result<wire::RefreshResponse> {
+    let shard = services.indices.serving(context, &(IndexUuid(request.index_uuid), request.shard)).await?;
+    on_copy(&shard, context, SeqNo(request.at_least), request.wait).await?;
+    Ok(wire::RefreshResponse {})
 }

@@ -86,7 +86,10 @@ async fn write_all(services: &Services, context: &Context, request: ReplayReques
     if !bulk.items.is_empty() {
         for (position, outcome) in route::execute(services, context, bulk, None).await {
             if let Some(slot) = outcomes.get_mut(position) {
-                *slot = outcome.map(drop);
+                *slot = match outcome {
+                    Ok(_) => Ok(()),
+                    Err(error) => Err(error),
+                };
             }
         }
     }

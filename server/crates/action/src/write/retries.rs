@@ -3,8 +3,8 @@
 //! An update must not be planned twice. Its second plan would start from its own result, and end in a conflict, a noop or another value.
 
 use super::shard_bulk::ShardItem;
+use super::update::ShownSource;
 use super::{DocumentAction, update_body};
-use bytes::Bytes;
 use std::collections::HashMap;
 use tandem_common::env::clock::Instant;
 use tandem_common::{Error, ErrorKind, Result, ShardId};
@@ -13,8 +13,8 @@ use tandem_shard::{Attempt, Condition, EarlierWrite, IndexShard, RetriedWrite, W
 
 /// An item of a retried bulk, by what the earlier attempts have done with it.
 pub(super) enum Recalled {
-    /// It has this result. `shown` is the filter and the source for the `get` section of its response.
-    Applied { id: String, result: WriteResult, shown: Option<(SourceFilter, Bytes)> },
+    /// It has this result.
+    Applied { id: String, result: WriteResult, shown: Option<ShownSource> },
     /// It is not applied, and may be now.
     Open(ShardItem),
     /// It must not be applied, and gets this error.
@@ -46,7 +46,7 @@ pub(super) async fn recall(
         let outcome = match earlier {
             EarlierWrite::Applied { result, source } => {
                 next_applied.insert(item.id.clone(), result);
-                let shown = filter.map(|filter| (filter, source.unwrap_or_default()));
+                let shown = filter.map(|filter| ShownSource { filter, source: source.unwrap_or_default() });
                 Recalled::Applied { id: item.id, result, shown }
             }
             // Under a generated id, a second write only replaces the first. The client's own retry would add a document.

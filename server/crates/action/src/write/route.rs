@@ -15,7 +15,7 @@ use tandem_proto::shard as message;
 use tandem_state::ClusterState;
 
 /// The pause before a retry. A newer cluster state ends it early.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The location of a shard's primary in a cluster state.
 enum Primary {
@@ -85,9 +85,9 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             Err(error) => waiting.keys().map(|position| (*position, Err(error.clone()))).collect(),
         };
 
-        let left = context.remaining();
+        let time_left = context.remaining();
         for (position, outcome) in outcomes {
-            if outcome.as_ref().is_err_and(|error| should_retry(error) && !left.is_zero()) {
+            if outcome.as_ref().is_err_and(|error| should_retry(error) && !time_left.is_zero()) {
                 continue;
             }
 
@@ -107,7 +107,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         }
 
         let newer = services.cluster.watch();
-        let pause = (PAUSE + Duration::from_millis(rng::below(10))).min(left);
+        let pause = (RETRY_PAUSE + Duration::from_millis(rng::below(10))).min(time_left);
         clock::timeout(pause, newer_than(newer, state.version)).await;
     }
 }
@@ -124,16 +124,14 @@ fn final_error(cluster: &ClusterService, bulk: &ShardBulk, context: &Context, er
     if !matches!(error, Error::NoShardAvailable { .. } | Error::ConnectTransport { .. }) {
         return error;
     }
+
     // Without a cluster manager no replica can be promoted, so report that block instead.
-    let blocked = cluster.check_lease().err();
-    blocked.unwrap_or_else(|| Error::UnavailableShards {
-        reason: format!(
-            "[{}][{}] primary shard is not active Timeout: [{}]",
-            bulk.index.name,
-            bulk.shard,
-            tandem_common::units::format_time(context.timeout)
-        ),
-    })
+    if let Err(blocked) = cluster.check_lease() {
+        return blocked;
+    }
+
+    let timeout = tandem_common::units::format_time(context.timeout);
+    Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active Timeout: [{timeout}]", bulk.index.name, bulk.shard) }
 }
 
 /// Calls the node of a primary, and aborts the call if the primary moves.
@@ -143,12 +141,12 @@ async fn unless_primary_moves<T>(
     address: &str,
     call: impl Future<Output = Result<T>>,
 ) -> Result<T> {
-    let there = |state: &ClusterState| {
+    let is_still_there = |state: &ClusterState| {
         let primary = primary_of(cluster, state, &bulk.index.uuid, bulk.shard);
         matches!(primary, Primary::At(now) if now == address)
     };
     let moved = || Error::ShardNotReady { reason: format!("[{}][{}] primary shard has moved", bulk.index.name, bulk.shard) };
-    cluster.while_holds(call, there, moved).await
+    cluster.while_holds(call, is_still_there, moved).await
 }
 
 async fn send(
@@ -177,12 +175,14 @@ pub(super) fn outcomes_of(context: &Context, bulk: &ShardBulk, response: message
 pub async fn answer(services: &Services, context: &Context, request: message::WriteRequest) -> Result<message::WriteResponse> {
     let state = services.cluster.state();
     let uuid = IndexUuid(request.index_uuid.clone());
+
     // The sender may have a newer cluster state. This node will then catch up soon, and the sender retries.
     let index = state.index_by_uuid(&uuid).cloned();
     let index = index.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })?;
     if !matches!(primary_of(&services.cluster, &state, &uuid, request.shard), Primary::Here) {
         return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not on this node", index.name, request.shard) });
     }
+
     let (context, bulk, wait_for) = wire::bulk_from_wire(context, index, request)?;
     let outcomes = shard_bulk::execute(services, &context, bulk, wait_for.as_deref()).await;
     wire::response_to_wire(&context, outcomes)

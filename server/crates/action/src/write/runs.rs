@@ -91,16 +91,19 @@ impl RunQueue {
         let mut seen: HashMap<&str, (usize, bool)> = HashMap::new();
         let mut documents = Vec::new();
         let mut end = usize::MAX;
+
         for pending in &self.items {
             let next = seen.len();
             let (document, has_update) = seen.entry(&pending.item.id).or_insert((next, false));
             *has_update |= pending.is_update();
+
             if *document < next && *has_update {
                 end = end.min(documents.len() + self.lookahead.min(self.lookahead_max));
             }
             if documents.len() >= end {
                 break;
             }
+
             documents.push(*document);
         }
         documents

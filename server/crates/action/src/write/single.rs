@@ -23,15 +23,13 @@ pub struct SingleWriteRequest {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: SingleWriteRequest) -> Result<WriteResponse> {
     let bulk = BulkRequest { items: vec![request.write], refresh: request.refresh, wait_for_active_shards: request.wait_for_active_shards };
-    let mut answer = bulk::run(services, context, bulk, Origin::Single).await?;
-    match answer.items.pop() {
-        Some(item) => item.outcome.map(|mut response| {
-            // Unlike in a bulk request, a single noop reports zero shards.
-            if response.result == WriteResult::Noop {
-                response.shards = ShardsHeader::default();
-            }
-            response
-        }),
-        None => Err(Error::internal("the document was not answered for")),
+    let mut bulk_response = bulk::run(services, context, bulk, Origin::Single).await?;
+    let item = bulk_response.items.pop().ok_or_else(|| Error::internal("the document was not answered for"))?;
+    let mut response = item.outcome?;
+
+    // Unlike in a bulk request, a single noop reports zero shards.
+    if response.result == WriteResult::Noop {
+        response.shards = ShardsHeader::default();
     }
+    Ok(response)
 }

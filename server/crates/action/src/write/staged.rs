@@ -58,8 +58,9 @@ pub async fn write(
 /// A started copy fails or does not answer.
 #[tandem_common::boxed]
 pub async fn refresh_copies(services: &Services, context: &Context, index: &IndexMetadata, primary: &Arc<IndexShard>) -> Result<()> {
-    let place = (primary.shard_id().shard, primary);
-    refresh::everywhere(&services.cluster, context, index, place, primary.history().global_checkpoint, RefreshPolicy::Immediate).await
+    let number = primary.shard_id().shard;
+    let committed = primary.history().global_checkpoint;
+    refresh::everywhere(&services.cluster, context, index, number, primary, committed, RefreshPolicy::Immediate).await
 }
 
 /// Runs a pipeline, if there is one, on documents of the index `name`. Returns each with its error, or else with its new source.

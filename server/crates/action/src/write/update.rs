@@ -17,6 +17,13 @@ use tandem_state::IndexMetadata;
 const ABSENT: FoundDocument =
     FoundDocument { version: -1, seq_no: SeqNo::UNASSIGNED, primary_term: PrimaryTerm(0), routing: None, source: None };
 
+/// What the `get` section of the response to an update is made of.
+pub(super) struct ShownSource {
+    pub(super) filter: SourceFilter,
+    /// The new source of the document, not yet filtered.
+    pub(super) source: Bytes,
+}
+
 /// The plan for an update.
 pub(super) enum Planned {
     /// The update changes nothing.
@@ -35,7 +42,7 @@ pub(super) enum Planned {
         /// The routing value.
         routing: Option<String>,
         /// The filter and new source for the response, if requested.
-        shown: Option<(SourceFilter, Bytes)>,
+        shown: Option<ShownSource>,
     },
 }
 
@@ -61,13 +68,17 @@ impl Planner<'_> {
         let document = if update.doc_as_upsert { Some(update.doc) } else { update.upsert };
         let missing = || Error::DocumentMissing { id: item.id.clone(), index: index.name.clone(), uuid: index.uuid.clone(), shard };
         let mut source = source_of(document.ok_or_else(missing)?)?;
-        if let Some(script) = update.script.filter(|_| update.scripted_upsert) {
+
+        if update.scripted_upsert
+            && let Some(script) = update.script
+        {
             source = match scripts.upsert(&script, &source)? {
                 Decision::Write(source) => source,
                 Decision::Delete | Decision::Noop => return Ok(Planned::Noop { found: ABSENT, shown: None }),
             };
         }
-        let shown = update.source_filter.map(|filter| (filter, source.clone()));
+
+        let shown = update.source_filter.map(|filter| ShownSource { filter, source: source.clone() });
         Ok(Planned::Write { kind: WriteKind::Create { source }, condition: Condition::None, routing: item.routing.clone(), shown })
     }
 
@@ -88,7 +99,7 @@ impl Planner<'_> {
             }
         };
 
-        let shown = update.source_filter.map(|filter| (filter, source));
+        let shown = update.source_filter.map(|filter| ShownSource { filter, source });
         Ok(Planned::Write {
             kind,
             condition: Condition::IfSeqNo { seq_no, primary_term },
@@ -109,6 +120,7 @@ impl Planner<'_> {
             );
             return Err(Error::VersionConflict { id: item.id.clone(), detail, index: index.name.clone(), uuid: index.uuid.clone(), shard });
         }
+
         if !index.mapping.source_enabled() {
             return Err(Error::DocumentSourceMissing { id: item.id.clone(), index: index.name.clone(), uuid: index.uuid.clone(), shard });
         }

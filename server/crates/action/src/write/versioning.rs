@@ -99,6 +99,7 @@ impl Versioning {
             };
             return Err(vec![reason.to_owned()]);
         }
+
         let mut reasons = Vec::new();
         let external = self.version_type != VersionType::Internal;
         if !external && self.version.is_some() {
@@ -113,11 +114,13 @@ impl Versioning {
         if self.if_seq_no.is_none() && primary_term != 0 {
             reasons.push(format!("ifSeqNo is unassigned, but primary term is [{primary_term}]"));
         }
+
         // -3 is how OpenSearch writes "any version".
         let version = self.version.unwrap_or(-3);
         if external && version < 0 {
             reasons.push(format!("illegal version value [{version}] for version type [{}]", self.version_type.name()));
         }
+
         if !reasons.is_empty() {
             return Err(reasons);
         }

@@ -2,33 +2,16 @@
 
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::{DocumentAction, UpdateBody, WriteResponse, WriteResult};
+use crate::decode::{decode, malformed_message};
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, ShardsHeader};
 use bytes::Bytes;
 use std::sync::Arc;
-use tandem_common::json::{parse_tree, to_bytes};
-use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_common::json::to_bytes;
+use tandem_common::{Context, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_proto::shard as wire;
 use tandem_shard::Condition;
 use tandem_state::{IndexMetadata, settings};
-
-fn malformed_message(what: &str) -> Error {
-    Error::illegal_argument(format!("a message between nodes cannot be read: {what}"))
-}
-
-/// Parses a JSON value received from another node.
-pub(crate) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T> {
-    let read = match serde_json::from_slice(bytes) {
-        // `serde_json` stops at 128 levels, which a query of 43 nested `bool` has. Our parser has the limit of requests.
-        Err(error) if error.is_syntax() && parse_tree(bytes).is_ok() => {
-            let mut reader = serde_json::Deserializer::from_slice(bytes);
-            reader.disable_recursion_limit();
-            T::deserialize(&mut reader)
-        }
-        read => read,
-    };
-    read.map_err(|error| malformed_message(&error.to_string()))
-}
 
 pub(super) fn bulk_to_wire(context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<wire::WriteRequest> {
     Ok(wire::WriteRequest {
@@ -55,6 +38,7 @@ pub(super) fn bulk_from_wire(
     settings::check_follower_names("wait_for_followers", &request.wait_for_followers)?;
     let mut context = context.clone();
     context.followers.writes = request.wait_for_followers;
+
     let bulk = ShardBulk {
         index,
         shard: request.shard,
@@ -108,6 +92,7 @@ pub(super) fn item_to_wire(position: usize, item: &ShardItem) -> Result<wire::It
         DocumentAction::Delete => (3, Bytes::new(), None),
     };
     let filter = update.and_then(|body| body.source_filter.as_ref());
+
     Ok(wire::Item {
         position: position as u64,
         id: item.id.clone(),
@@ -133,6 +118,7 @@ pub(super) fn item_from_wire(item: wire::Item) -> Result<(usize, ShardItem)> {
         3 => DocumentAction::Delete,
         _ => return Err(malformed_message("kind")),
     };
+
     let condition = if item.condition.is_empty() { Condition::None } else { decode(&item.condition)? };
     let position = usize::try_from(item.position).map_err(|_| malformed_message("position"))?;
     Ok((position, ShardItem { id: item.id, generated: item.generated, action, routing: item.routing, condition }))
@@ -234,6 +220,7 @@ pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tandem_common::Error;
 
     #[test]
     fn documents_and_outcomes_cross_the_wire_unchanged() {

@@ -2,7 +2,8 @@
 
 use crate::operation::{LoggedOperation, detach};
 use crate::stats::Progress;
-use crate::write::sequencer::{Sequencer, check_size};
+use crate::write::parse::check_size;
+use crate::write::sequencer::Sequencer;
 use crate::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::time::Duration;

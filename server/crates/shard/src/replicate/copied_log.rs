@@ -9,7 +9,7 @@ use crate::operation::LoggedOperation;
 use crate::seqno::{Lineage, RetentionLease};
 use crate::store::open::{leases_file, log_folder};
 use crate::translog::Translog;
-use crate::write::sequencer::check_size;
+use crate::write::parse::check_size;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -62,6 +62,7 @@ impl Inner {
             *suspension = Some(Suspension { until: clock::now() + SUSPENSION, last_early });
             (last_early, lasting.is_none())
         };
+
         if is_new && self.settings.load().asynchronous {
             self.want_sync();
         }
@@ -79,9 +80,11 @@ impl IndexShard {
             let last_async = *inner.work.last_async.lock();
             return (last_async > inner.global() && is_primary()).then(|| last_async.min(self.max_seq_no()));
         }
+
         if !is_primary() {
             return None;
         }
+
         let lasting = inner.work.suspension.lock().filter(Suspension::lasts);
         Some(lasting.map_or_else(|| self.max_seq_no(), |lasting| self.with_inherited(lasting.last_early)))
     }

@@ -41,25 +41,37 @@ impl Attempt {
     }
 }
 
-/// The number of the latest retry of each batch, and when it arrived.
+/// The latest retry of a batch. Earlier attempts are refused.
+#[derive(Debug)]
+struct Fence {
+    attempt_number: u64,
+    arrived: Instant,
+}
+
+/// The fences of the batches that were retried recently.
 #[derive(Debug, Default)]
-pub(crate) struct Fences(BTreeMap<u64, (u64, Instant)>);
+pub(crate) struct Fences {
+    by_batch: BTreeMap<u64, Fence>,
+}
 
 impl Fences {
     fn raise(&mut self, attempt: Attempt, now: Instant) {
-        while let Some((_, (_, arrived))) = self.0.first_key_value() {
-            if self.0.len() < FENCES_MAX && now < *arrived + RETRY_WINDOW {
+        // Later batches have higher ids, so the first entry is that of the oldest batch.
+        while let Some((_, oldest)) = self.by_batch.first_key_value() {
+            if self.by_batch.len() < FENCES_MAX && now < oldest.arrived + RETRY_WINDOW {
                 break;
             }
-            self.0.pop_first();
+            self.by_batch.pop_first();
         }
-        let latest = self.0.get(&attempt.batch).map_or(Attempt::FIRST + 1, |(latest, _)| *latest);
-        self.0.insert(attempt.batch, (latest.max(attempt.number), now));
+
+        let latest = self.by_batch.get(&attempt.batch).map_or(Attempt::FIRST + 1, |fence| fence.attempt_number);
+        let fence = Fence { attempt_number: latest.max(attempt.number), arrived: now };
+        self.by_batch.insert(attempt.batch, fence);
     }
 
     pub(crate) fn admits(&self, attempt: Attempt) -> bool {
         let is_counted = attempt.number >= Attempt::FIRST;
-        !is_counted || self.0.get(&attempt.batch).is_none_or(|(latest, _)| attempt.number >= *latest)
+        !is_counted || self.by_batch.get(&attempt.batch).is_none_or(|fence| attempt.number >= fence.attempt_number)
     }
 }
 

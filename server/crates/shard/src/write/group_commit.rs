@@ -53,6 +53,7 @@ impl Inner {
     fn sync_due(&self) -> Instant {
         let settings = self.settings.load();
         let times = *self.work.times.lock();
+
         let for_refresh = match settings.refresh_interval {
             RefreshInterval::Never => None,
             RefreshInterval::Adaptive => Some(times.synced + ADAPTIVE_SYNC_INTERVAL),
@@ -60,6 +61,7 @@ impl Inner {
             RefreshInterval::Every(pause) => Some(times.synced.max(times.refreshed) + pause),
         };
         let for_replicas = self.is_behind_replicas().then(|| times.synced + REPLICATED_SYNC_INTERVAL);
+
         for_refresh.into_iter().chain(for_replicas).fold(times.synced + settings.sync_interval, Ord::min)
     }
 
@@ -153,6 +155,7 @@ impl Inner {
                 self.wake_log();
             })?;
         }
+
         self.wait(deadline, "the log", |progress| progress.cuts > cuts || progress.local >= end).await
     }
 }

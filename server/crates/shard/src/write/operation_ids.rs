@@ -198,6 +198,7 @@ impl OperationIds {
                 self.order.push_back((since, first_id, first_seq_no));
                 break;
             }
+
             let before = run.bytes();
             run.entries.truncate(usize::try_from(last.0 - first_seq_no.0 + 1).unwrap_or(0));
             if run.entries.is_empty() {

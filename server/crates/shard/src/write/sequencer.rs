@@ -4,27 +4,21 @@
 //! current searcher. That lookup runs before the lock is taken, and is validated under the lock.
 
 use super::attempts::{Attempt, Fences};
+use super::conditions::{Present, decide};
+use super::lookups::{Lookups, Replays};
 use super::operation_ids::{OperationIds, Sequenced};
 use crate::engine::{Version, VersionMap};
-use crate::operation::{
-    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach, detach_sources,
-};
+use crate::operation::{LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteResult, detach, detach_sources};
 use crate::refresh::backlog::{Backlog, IndexBuffer};
 use crate::stats::Progress;
-use crate::translog::RECORD_BYTES_MAX;
 use crate::{IndexShard, Inner, Role};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking, planted};
-use tandem_index::derived_source::round_vectors;
-use tandem_index::searcher::Found;
-use tandem_mapping::{ParseMode, ParsedDocument};
-
-/// The longest time that a throttled write waits.
-const SLOWED_WAIT_MAX: Duration = Duration::from_secs(10);
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, planted};
+use tandem_mapping::ParsedDocument;
 
 /// The attempt limit for a lookup that refreshes keep invalidating. The last attempt falls back to a lookup under the lock.
 const LOOKUP_ATTEMPTS: usize = 3;
@@ -97,7 +91,7 @@ impl Sequencer {
     }
 
     /// Whether the index is certain to have no older version of the document.
-    fn is_new(&self, operation: &ParsedOperation) -> bool {
+    pub(super) fn is_new(&self, operation: &ParsedOperation) -> bool {
         let operation = &operation.operation;
         matches!(operation.kind, WriteKind::IndexNew { .. }) && !self.operation_ids.may_be_forgotten(operation.operation_id)
     }
@@ -126,141 +120,7 @@ impl Sequencer {
     }
 }
 
-/// The state of a document before a write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Present {
-    /// The document never existed, or its tombstone has expired.
-    Missing,
-    /// The last operation on the document.
-    Known(Version),
-}
-
-impl From<Option<Found>> for Present {
-    fn from(found: Option<Found>) -> Self {
-        match found {
-            Some(found) => Present::Known(Version { seq_no: found.seq_no, op_term: found.op_term, version: found.version, deleted: false }),
-            None => Present::Missing,
-        }
-    }
-}
-
-/// The version and outcome of an accepted write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Verdict {
-    version: i64,
-    outcome: WriteOutcome,
-}
-
-/// Checks the condition of one write. Returns its version and outcome, or the version conflict message. Pure.
-fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Verdict, String> {
-    let live = match present {
-        Present::Known(version) if !version.deleted => Some(version),
-        _ => None,
-    };
-    let current = match present {
-        Present::Known(version) => Some(version.version),
-        Present::Missing => None,
-    };
-    if let (WriteKind::Create { .. }, Some(live)) = (kind, live) {
-        return Err(format!("document already exists (current version [{}])", live.version));
-    }
-    if let (Condition::Restored { untouched_since: seq_no, .. }, Present::Known(last)) = (condition, present)
-        && last.seq_no > seq_no
-    {
-        return Err(format!("required no operation after seqNo [{seq_no}]. but the last one has seqNo [{}]", last.seq_no));
-    }
-    let version = match (condition, current) {
-        (Condition::IfSeqNo { seq_no, primary_term }, _) => match live {
-            None => return Err(format!("required seqNo [{seq_no}], primary term [{primary_term}]. but no document was found")),
-            Some(live) => {
-                let mut is_current = live.seq_no == seq_no && live.op_term == primary_term;
-                planted!(ConditionIgnored, is_current = true);
-                if !is_current {
-                    return Err(format!(
-                        "required seqNo [{seq_no}], primary term [{primary_term}]. current document has seqNo [{}] and primary term [{}]",
-                        live.seq_no, live.op_term
-                    ));
-                }
-                live.version.saturating_add(1)
-            }
-        },
-        (Condition::External(given), Some(current)) => {
-            let mut is_higher = given > current;
-            planted!(ExternalVersionIgnored, is_higher = true);
-            if !is_higher {
-                return Err(format!("current version [{current}] is higher or equal to the one provided [{given}]"));
-            }
-            given
-        }
-        (Condition::ExternalOrEqual(given), Some(current)) if current > given => {
-            return Err(format!("current version [{current}] is higher than the one provided [{given}]"));
-        }
-        (Condition::External(given) | Condition::ExternalOrEqual(given) | Condition::Copied(given), _) => given,
-        (Condition::Restored { version, .. }, _) => version,
-        (Condition::None, current) => current.map_or(1, |current| current.saturating_add(1)),
-    };
-    let outcome = match (kind, live) {
-        (WriteKind::Delete, Some(_)) => WriteOutcome::Deleted,
-        (WriteKind::Delete, None) => WriteOutcome::NotFound,
-        (_, Some(_)) => WriteOutcome::Updated,
-        (_, None) => WriteOutcome::Created,
-    };
-    Ok(Verdict { version, outcome })
-}
-
-/// The original results of the retried operations of a batch, by operation id.
-type Replays = HashMap<u64, Option<WriteResult>>;
-
-/// The results of id lookups in one searcher.
-struct Lookups {
-    checkpoint: SeqNo,
-    found: HashMap<String, Present>,
-}
-
 impl Inner {
-    /// Returns the ids that must be looked up in the index. Returns none if the index is empty.
-    fn ids_to_look_up(&self, operations: &[ParsedOperation]) -> Vec<String> {
-        if self.searcher.load().searcher.num_docs() == 0 {
-            return Vec::new();
-        }
-        let sequencer = self.sequencer.lock();
-        let unknown = |operation: &&ParsedOperation| !sequencer.is_new(operation) && sequencer.versions.get(operation.id()).is_none();
-        operations.iter().filter(unknown).map(|operation| operation.id().to_owned()).collect()
-    }
-
-    /// Reads the original results of retried operations, by operation id. An id that only collides with that of another operation maps to
-    /// `None`.
-    async fn find_replays(self: &Arc<Self>, operations: &[ParsedOperation], attempt: Attempt) -> Result<Replays> {
-        let mut replays = Replays::new();
-        let mut known: Vec<(u64, String, Sequenced)> = Vec::new();
-        {
-            let sequencer = self.sequencer.lock();
-            for operation in operations {
-                let operation_id = operation.operation.operation_id;
-                let Some(sequenced) = sequencer.operation_ids.get(operation_id) else { continue };
-                // A retry that had reached this primary would have fenced the first attempt, so the operation is of another request.
-                if attempt.is_first() && sequencer.role == Role::Primary(sequenced.op_term) {
-                    replays.insert(operation_id, None);
-                } else {
-                    known.push((operation_id, operation.id().to_owned(), sequenced));
-                }
-            }
-        }
-        if known.is_empty() {
-            return Ok(replays);
-        }
-
-        let owned = self.clone();
-        blocking::run(move || {
-            for (operation_id, id, sequenced) in known {
-                let first = owned.read_sequenced(operation_id, &id, sequenced)?;
-                replays.insert(operation_id, first.map(|first| sequenced.result(first.version)));
-            }
-            Ok(replays)
-        })
-        .await
-    }
-
     /// Returns the primary term under which this copy sequences writes.
     pub(super) fn term_for_writes(&self, sequencer: &Sequencer) -> Result<PrimaryTerm> {
         match sequencer.role {
@@ -291,22 +151,6 @@ impl Inner {
         Ok(())
     }
 
-    async fn look_up(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Lookups> {
-        // Load the searcher before reading the version map, so that entries pruned later are detected by their newer checkpoint.
-        let searcher = self.searcher.load_full();
-        let ids = self.ids_to_look_up(operations);
-        let checkpoint = searcher.checkpoint;
-        if ids.is_empty() {
-            return Ok(Lookups { checkpoint, found: HashMap::new() });
-        }
-        self.count_id_lookups(ids.len());
-        blocking::run(move || {
-            let present = searcher.find_all(&ids)?.into_iter().map(Present::from);
-            Ok(Lookups { checkpoint, found: ids.into_iter().zip(present).collect() })
-        })
-        .await
-    }
-
     fn conflict(&self, id: &str, detail: String) -> Error {
         Error::VersionConflict {
             id: id.to_owned(),
@@ -314,37 +158,6 @@ impl Inner {
             index: self.shard.index.clone(),
             uuid: self.shard.index_uuid.clone(),
             shard: self.shard.shard,
-        }
-    }
-
-    /// Throttles a write for a limited time while merges are behind, or the indexing backlog is large. If that is still too large,
-    /// `sequence` rejects the write.
-    async fn slow_down(&self, operations: &[ParsedOperation], deadline: Instant) {
-        let now = clock::now();
-        let limit = deadline.min(now + SLOWED_WAIT_MAX);
-        // The write needs the rest of its time to be committed.
-        let for_merges = now + limit.saturating_duration_since(now) / 2;
-        self.merges.admit_write(|| operations.iter().map(ParsedOperation::bytes).sum(), for_merges).await;
-
-        let mut progress = self.progress.subscribe();
-        loop {
-            // Register before checking, so that no notification is missed.
-            let others = self.buffer.changed();
-            tokio::pin!(others);
-            others.as_mut().enable();
-            if !self.sequencer.lock().backlog.slowed() || progress.borrow_and_update().failed.is_some() {
-                return;
-            }
-            let either = async {
-                tokio::select! {
-                    changed = progress.changed() => changed.is_ok(),
-                    () = others => true,
-                }
-            };
-            let left = limit.saturating_duration_since(clock::now());
-            if left.is_zero() || !clock::timeout(left, either).await.unwrap_or(false) {
-                return;
-            }
         }
     }
 
@@ -370,36 +183,36 @@ impl Inner {
         sequencer.backlog.admit(&self.shard)?;
 
         // The lookups and replays were read without the lock, so they are validated under it.
-        let known = |operation: &ParsedOperation| {
+        let is_replay_known = |operation: &ParsedOperation| {
             let id = operation.operation.operation_id;
             replays.contains_key(&id) || sequencer.operation_ids.get(id).is_none()
         };
-        if !operations.iter().all(known) {
+        if !operations.iter().all(is_replay_known) {
             // A duplicate was sequenced after `find_replays`. Retry to read its result, regardless of the attempt limit.
             return Ok(None);
         }
 
         let lookups_hold = sequencer.versions.lookup_holds(lookups.checkpoint);
-        let complete = operations.iter().all(|operation| {
+        let are_lookups_complete = operations.iter().all(|operation| {
             sequencer.is_new(operation)
                 || sequencer.versions.get(operation.id()).is_some()
                 || lookups.found.contains_key(operation.id())
                 || self.searcher.load().searcher.num_docs() == 0
         });
-        let stale = !(lookups_hold && complete);
-        if stale && !is_last_lookup {
+        let are_lookups_stale = !(lookups_hold && are_lookups_complete);
+        if are_lookups_stale && !is_last_lookup {
             return Ok(None);
         }
 
         // The last attempt looks the ids up under the lock, so that constant refreshes cannot starve the write.
-        let current_searcher = stale.then(|| self.searcher.load_full());
+        let current_searcher = if are_lookups_stale { Some(self.searcher.load_full()) } else { None };
 
-        let mut batch = Batch { results: Vec::with_capacity(operations.len()), rests_on: None, indexed: 0, deleted: 0 };
+        let mut batch = Batch { results: Vec::with_capacity(operations.len()), depends_on: None, indexed: 0, deleted: 0 };
         let mut logged: Vec<LoggedOperation> = Vec::with_capacity(operations.len());
         let now = clock::now();
         let mut bytes = 0;
         let mut unmet_version: Option<i64> = None;
-        let offered = operations.len();
+        let offered_count = operations.len();
         for operation in operations.drain(..) {
             // The previous operation did not get its expected version, so the later ones, which may be computed from it, get no result.
             if unmet_version.is_some() {
@@ -412,7 +225,7 @@ impl Inner {
             if let Some(Some(first)) = replays.get(&operation.operation.operation_id)
                 && self.log.op_term_at(first.seq_no) == Some(first.op_term)
             {
-                batch.rests_on = batch.rests_on.max(Some((first.seq_no, first.op_term)));
+                batch.depends_on = batch.depends_on.max(Some((first.seq_no, first.op_term)));
                 batch.results.push(Ok(*first));
                 continue;
             }
@@ -441,7 +254,7 @@ impl Inner {
                     if let Present::Known(version) = present
                         && version.seq_no > self.global()
                     {
-                        batch.rests_on = batch.rests_on.max(Some((version.seq_no, version.op_term)));
+                        batch.depends_on = batch.depends_on.max(Some((version.seq_no, version.op_term)));
                     }
                     self.counters.version_conflicts.fetch_add(1, Ordering::Relaxed);
                     batch.results.push(Err(self.conflict(&id, detail)));
@@ -465,13 +278,15 @@ impl Inner {
             let entry =
                 LoggedOperation { seq_no, op_term, mapping_version, operation_id, version: verdict.version, id, routing, fresh, kind };
 
+            // From here on, the conditions of later writes see this one, although it is not committed yet.
             sequencer.last = seq_no;
             sequencer.versions.put(&entry.id, Version::of(&entry));
             sequencer.operation_ids.put(operation_id, Sequenced { seq_no, op_term, outcome: verdict.outcome }, now);
             sequencer.prepared.push_back(Prepared { seq_no, document: operation.document });
+
             bytes += entry.bytes();
             batch.results.push(Ok(WriteResult { seq_no, op_term, version: verdict.version, outcome: verdict.outcome }));
-            batch.rests_on = Some((seq_no, op_term));
+            batch.depends_on = Some((seq_no, op_term));
             unmet_version = unmet_version.filter(|expected| *expected != verdict.version);
             logged.push(entry);
         }
@@ -480,7 +295,8 @@ impl Inner {
             let last = sequencer.last;
             sequencer.backlog.add_parsed(last, bytes);
             // The sources of refused operations must not stay in the buffer of the others.
-            self.log.append(if logged.len() == offered { logged.into_iter().map(Arc::new).collect() } else { detach(logged) });
+            let logged = if logged.len() == offered_count { logged.into_iter().map(Arc::new).collect() } else { detach(logged) };
+            self.log.append(logged);
             drop(sequencer);
             self.work.news.notify_waiters();
         }
@@ -488,53 +304,16 @@ impl Inner {
     }
 }
 
+/// The result of sequencing a batch, before it is committed.
 struct Batch {
     results: Vec<Result<WriteResult>>,
     /// The last operation that the results depend on, if any. The response waits for it.
-    rests_on: Option<(SeqNo, PrimaryTerm)>,
+    depends_on: Option<(SeqNo, PrimaryTerm)>,
     indexed: u64,
     deleted: u64,
 }
 
-pub(crate) fn check_size(bytes: usize) -> Result<()> {
-    if bytes >= RECORD_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("an operation of [{bytes}] bytes is larger than the log takes: [{RECORD_BYTES_MAX}]")));
-    }
-    Ok(())
-}
-
 impl IndexShard {
-    /// Parses the document of a write with the current mapping. Does no I/O.
-    ///
-    /// # Errors
-    /// The document does not fit the mapping, or is too large for the translog or for the budget of its request.
-    pub fn parse(&self, mut operation: WriteOperation) -> Result<ParsedOperation> {
-        let mapping = self.inner.mapping.load();
-        let document = match &mut operation.kind {
-            WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
-                // Before the translog, so that every copy and the archive get the same bytes.
-                if mapping.compact_vectors()
-                    && self.inner.settings.load().rounds_vectors
-                    && let Some(rounded) = round_vectors(&mapping, source)
-                {
-                    *source = rounded;
-                }
-
-                check_size(source.len() + operation.id.len() + 1024)?;
-                let limits = self.inner.settings.load().document_limits;
-                let parsed = mapping.parse_document_within(&operation.id, source, ParseMode::Strict, limits);
-                let parsed = parsed.and_then(|parsed| parsed.check_routing(operation.routing.as_deref()).map(|()| parsed));
-                let parsed = parsed.and_then(|parsed| self.inner.analysis.check_cost(&mapping, &parsed).map(|()| parsed));
-                let parsed = parsed.and_then(|parsed| self.inner.analysis.check_frequencies(&mapping, &parsed).map(|()| parsed));
-                Some(parsed.inspect_err(|_| {
-                    self.inner.counters.rejected_documents.fetch_add(1, Ordering::Relaxed);
-                })?)
-            }
-            WriteKind::Delete => None,
-        };
-        Ok(ParsedOperation { operation, document, mapping_version: mapping.version, expected_version: None })
-    }
-
     /// Writes a batch whose operations have distinct operation ids. The accepted operations get one contiguous range of the translog, and
     /// each rejected one gets an error. A retried operation id is not written again and gets its original result. The operations after
     /// an [unmet expectation](ParsedOperation::expecting) get no result.
@@ -572,7 +351,7 @@ impl IndexShard {
         }
 
         let started = clock::now();
-        inner.slow_down(&operations, deadline).await;
+        inner.throttle(&operations, deadline).await;
 
         // The copy is made here, because only one batch at a time can be sequenced.
         let mut operations = operations;
@@ -596,7 +375,7 @@ impl IndexShard {
         if inner.log.has_pending() {
             inner.wake_log();
         }
-        if let Some(operation) = batch.rests_on {
+        if let Some(operation) = batch.depends_on {
             inner.wait_until_acknowledgeable(operation, deadline).await?;
         }
 
@@ -624,7 +403,6 @@ impl IndexShard {
 mod tests {
     use super::*;
     use crate::tests::{TestStore, index as write_to};
-    use bytes::Bytes;
 
     #[tokio::test]
     async fn a_concurrent_duplicate_is_not_sequenced_twice() {
@@ -650,56 +428,5 @@ mod tests {
             assert_eq!(shard.write(writes.map(write).into(), crate::tests::soon()).await.unwrap().len(), answered);
         }
         assert_eq!(shard.stats().max_seq_no, 1);
-    }
-
-    fn known(version: i64, deleted: bool) -> Present {
-        Present::Known(Version { seq_no: SeqNo(7), op_term: PrimaryTerm(2), version, deleted })
-    }
-
-    fn index() -> WriteKind {
-        WriteKind::Index { source: Bytes::from_static(b"{}") }
-    }
-
-    #[test]
-    fn versions_follow_the_rules() {
-        use WriteOutcome::{Created, Deleted, NotFound, Updated};
-        let create = WriteKind::Create { source: Bytes::new() };
-        let if_seq_no = Condition::IfSeqNo { seq_no: SeqNo(7), primary_term: PrimaryTerm(2) };
-        let ok = |version, outcome| Ok(Verdict { version, outcome });
-        let conflict = |detail: &str| Err(detail.to_owned());
-        let table = [
-            (index(), Condition::None, Present::Missing, ok(1, Created)),
-            (index(), Condition::None, known(4, false), ok(5, Updated)),
-            (index(), Condition::None, known(4, true), ok(5, Created)),
-            (create.clone(), Condition::None, Present::Missing, ok(1, Created)),
-            (create.clone(), Condition::None, known(4, true), ok(5, Created)),
-            (create.clone(), Condition::Restored { untouched_since: SeqNo(7), version: 3 }, known(4, true), ok(3, Created)),
-            (
-                create.clone(),
-                Condition::Restored { untouched_since: SeqNo(6), version: 3 },
-                known(4, true),
-                conflict("required no operation after seqNo [6]. but the last one has seqNo [7]"),
-            ),
-            (create, Condition::None, known(4, false), conflict("document already exists (current version [4])")),
-            (WriteKind::Delete, Condition::None, Present::Missing, ok(1, NotFound)),
-            (WriteKind::Delete, Condition::None, known(4, false), ok(5, Deleted)),
-            (WriteKind::Delete, Condition::None, known(4, true), ok(5, NotFound)),
-            (index(), if_seq_no, known(4, false), ok(5, Updated)),
-            (index(), if_seq_no, known(4, true), conflict("required seqNo [7], primary term [2]. but no document was found")),
-            (
-                WriteKind::Delete,
-                Condition::IfSeqNo { seq_no: SeqNo(10), primary_term: PrimaryTerm(1) },
-                known(4, false),
-                conflict("required seqNo [10], primary term [1]. current document has seqNo [7] and primary term [2]"),
-            ),
-            (index(), Condition::External(9), Present::Missing, ok(9, Created)),
-            (index(), Condition::External(5), known(4, false), ok(5, Updated)),
-            (index(), Condition::External(4), known(4, true), conflict("current version [4] is higher or equal to the one provided [4]")),
-            (index(), Condition::ExternalOrEqual(4), known(4, false), ok(4, Updated)),
-            (index(), Condition::ExternalOrEqual(3), known(4, false), conflict("current version [4] is higher than the one provided [3]")),
-        ];
-        for (kind, condition, present, expected) in table {
-            assert_eq!(decide(&kind, condition, present), expected, "{kind:?} {condition:?} {present:?}");
-        }
     }
 }

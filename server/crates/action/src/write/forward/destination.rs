@@ -48,6 +48,7 @@ impl Destination {
         if index.state == IndexState::Close {
             return Self::Refused(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
         }
+
         let target = Target::of(state, index, shard);
         match refuse_blocked(state, index) {
             Ok(()) => target.map_or(Self::Here, Self::Leader),
@@ -77,6 +78,7 @@ impl Target {
         let entry = state.replications.get(&index.name).filter(|entry| entry.follows(index))?;
         let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes)?;
         let is_started = state.primary(&index.uuid, shard).is_some_and(|copy| copy.is_started());
+
         Some(Self {
             alias: entry.leader_alias.clone(),
             cluster: entry.leader_cluster.clone(),
@@ -115,6 +117,7 @@ pub(super) fn extended(path: &[String], own: &str, next: &str) -> Result<Vec<Str
             "a forwarded write may pass at most [{PATH_MAX}] clusters; send it nearer to the leader"
         )));
     }
+
     Ok(path.iter().cloned().chain([own.to_owned()]).collect())
 }
 

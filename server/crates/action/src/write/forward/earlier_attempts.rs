@@ -4,12 +4,14 @@ use tandem_common::{Error, ErrorKind};
 
 /// The error of earlier attempts of one write that may have been applied.
 #[derive(Debug, Default)]
-pub(super) struct EarlierAttempts(Option<Error>);
+pub(super) struct EarlierAttempts {
+    error: Option<Error>,
+}
 
 impl EarlierAttempts {
     /// Records the error of an attempt that may have reached a primary. If every attempt fails with the same error, it is kept unchanged.
     pub(super) fn note(&mut self, error: Error) {
-        self.0 = Some(match self.0.take() {
+        self.error = Some(match self.error.take() {
             Some(earlier) if earlier != error => unknown(error),
             _ => error,
         });
@@ -17,7 +19,7 @@ impl EarlierAttempts {
 
     /// The error to return if no further attempt is made; `None` if nothing was sent.
     pub(super) fn error(&self) -> Option<Error> {
-        self.0.clone()
+        self.error.clone()
     }
 
     /// Returns the error for the client, given that of the last attempt.
@@ -25,7 +27,7 @@ impl EarlierAttempts {
         // The primary judges a document only after it has recalled the earlier attempts. A missing index stops a retry before that.
         let lacks_index = matches!(last, Error::IndexNotFound { .. } | Error::IndexClosed { .. });
         let is_conclusive = matches!(last.status(), 400 | 404 | 409) && !lacks_index;
-        match self.0 {
+        match self.error {
             Some(earlier) if !is_conclusive && !was_sent => earlier,
             Some(earlier) if !is_conclusive && earlier != last => unknown(last),
             _ => last,

@@ -88,10 +88,12 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
 fn require_forwarder(services: &Services, context: &Context) -> Result<()> {
     Follower::of(&services.access, context, "", &[])?;
     let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(()) };
+
     let state = services.cluster.state();
     if ALLOWED_FORWARDERS.get(&state).iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
         return Ok(());
     }
+
     let leader = &state.cluster_name;
     Err(Error::Forbidden {
         reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FORWARDERS}] of cluster [{leader}]"),
@@ -102,10 +104,13 @@ fn require_forwarder(services: &Services, context: &Context) -> Result<()> {
 fn refuse_items(permissions: &mut Permissions<'_>, bulk: &mut ShardBulk) -> Vec<Outcome> {
     let mut refused = Vec::new();
     for (position, mut item) in std::mem::take(&mut bulk.items) {
-        let routed = match !item.id.is_empty() && resolve::shard_of(&bulk.index, &item.id, item.routing.as_deref()) == bulk.shard {
-            true => Ok(()),
-            false => Err(Error::illegal_argument(format!("document [{}] does not belong to shard [{}]", item.id, bulk.shard))),
+        let belongs_here = !item.id.is_empty() && resolve::shard_of(&bulk.index, &item.id, item.routing.as_deref()) == bulk.shard;
+        let routed = if belongs_here {
+            Ok(())
+        } else {
+            Err(Error::illegal_argument(format!("document [{}] does not belong to shard [{}]", item.id, bulk.shard)))
         };
+
         let allowed = permissions.require_write(&item.action, &bulk.index.name);
         match allowed.and_then(|()| permissions.check_restrictions(&bulk.index, &item.action)).and(routed) {
             Ok(()) => {
@@ -123,17 +128,20 @@ fn refuse_items(permissions: &mut Permissions<'_>, bulk: &mut ShardBulk) -> Vec<
 /// Auto-creates an index as a write in this cluster would.
 async fn create(services: &Services, context: &Context, name: &str, path: &[String]) -> Result<()> {
     bulk::require_auto_create(services, context, name)?;
+
     let state = services.cluster.state();
     // The caller may not know the prefix yet, and would wait in vain for the index.
     if state.rehearsal_over(name).is_some() {
         let here = &state.cluster_name;
         return Err(Error::illegal_argument(format!("[{name}] is in the branch of a drill in cluster [{here}]; send the write there")));
     }
+
     if !index_names::exists(&state, name) {
         match names::group_for_new(&state, name) {
             Some(group) => names::create_on_leader(services, context, group, name, path).await?,
             None => bulk::create_here(services, context, name).await?,
         }
     }
+
     left_out::require_followed(&services.cluster.state(), name)
 }

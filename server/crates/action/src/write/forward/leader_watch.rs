@@ -46,7 +46,7 @@ pub struct PeerAnswer {
     pub is_leading: bool,
     /// Whether the node that has answered is in touch with its cluster.
     pub has_manager: bool,
-    /// Since when its answers have said so. An earlier release does not tell.
+    /// Since when its answers have said so.
     pub leading_since: Option<Instant>,
     /// Whether its writes wait for this cluster, which has all earlier ones.
     pub is_in_sync: bool,
@@ -107,6 +107,7 @@ impl LeaderEvidence {
                 None => LeaderStatus::Unknown,
             };
         };
+
         if silence.proofs(now).next().is_some() {
             LeaderStatus::Partitioned
         } else if !silence.lacks_witness && now < silence.noticed + VERDICT_TIMEOUT {
@@ -198,9 +199,11 @@ impl LeaderWatch {
                 LeaderStatus::Leading => was_in_doubt = false,
                 LeaderStatus::Unknown => {}
             }
+
             if was_in_doubt && clock::now() + POLL_INTERVAL >= hold_until {
                 return Err("it does not answer as the leader");
             }
+
             if let Some(outcome) = clock::timeout(POLL_INTERVAL, &mut call).await {
                 return Ok(outcome);
             }

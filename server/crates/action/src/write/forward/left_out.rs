@@ -21,8 +21,11 @@ pub fn is_left_out(state: &ClusterState, group: &Group, name: &str) -> bool {
         }
         Err(_) => (name, index_names::exists(state, name) || state.groups.values().any(|any| any.covers_name(name))),
     };
+
+    // A backing index is matched by the name of its data stream.
+    let matched_name = split_backing_name(name).map_or(name, |(stream, _)| stream);
     !is_covered
-        && pattern::matches(&group.rule.pattern, split_backing_name(name).map_or(name, |(stream, _)| stream))
+        && pattern::matches(&group.rule.pattern, matched_name)
         && !OWN_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
         && !state.is_rehearsal_name(name)
         && state.rehearsed_prefix(name).is_none()

@@ -210,6 +210,7 @@ async fn stranded(services: &Services, name: &str) -> Error {
                 error
             };
         }
+
         has_waited = true;
         clock::sleep(clock::TICK).await;
     }

@@ -6,6 +6,7 @@ use crate::Services;
 use crate::write::bulk::{self, Batch};
 use crate::write::{DocumentAction, DocumentWrite};
 use std::collections::BTreeMap;
+use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result, poll_until};
 use tandem_proto::region as message;
 use tandem_security::forwarded::OUTDATED_USER;
@@ -83,6 +84,7 @@ fn resolve_write_alias(state: &ClusterState, write: &mut DocumentWrite) -> Resul
     }
     let Some(index) = state.alias(&write.index).into_iter().find(|index| is_leaders_write_index(state, index, &write.index)) else {
         return Ok(());
+
     };
     if let Some(alias) = index.aliases.get(&write.index) {
         write.routing = alias.routing_for(&write.index, write.routing.take())?;
@@ -129,7 +131,10 @@ pub(in crate::write) async fn create_missing(services: &Services, context: &Cont
 #[tandem_common::boxed]
 async fn create_once(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     let state = services.cluster.state();
-    asked.map_or(Ok(()), |asked| state.refuse_former_branch(asked))?;
+    if let Some(asked) = asked {
+        state.refuse_former_branch(asked)?;
+    }
+
     let Some(group) = group_for_new(&state, name) else { return bulk::create_here(services, context, name).await };
     // A call to a lost leader may hang.
     let is_followed = |now: &ClusterState| now.followed_group(&group.name).is_ok();
@@ -146,7 +151,7 @@ async fn create_once(services: &Services, context: &Context, name: &str, asked: 
 pub(super) async fn create_on_leader(services: &Services, context: &Context, group: &Group, name: &str, path: &[String]) -> Result<()> {
     services.cluster.state().refuse_former_branch(name)?;
     let unavailable =
-        |why: &str| Error::NothingWritten { reason: format!("[{name}] is not followed by replication group [{}] {why}", group.name) };
+        |why: &str| Error::NothingWritten { reason: format!("[{name}] is not followed by {} {why}", named_group(&group.name)) };
     if group.is_paused() {
         return Err(unavailable("while that is paused"));
     }
