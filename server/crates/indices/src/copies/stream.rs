@@ -1,28 +1,18 @@
-//! The replication streams from a primary to its replicas.
-//!
-//! One task runs for each replica that is assigned to a node or is in the in-sync set. The task finds the last operation that both
-//! translogs share, sends the later operations in order, and passes the replica's local checkpoint to the primary. One request is in flight
-//! at a time; operations that arrive meanwhile go into the next.
-//!
-//! A replica that has nearly caught up is marked in sync, refreshed to the global checkpoint, and reported as started. An in-sync replica
-//! that blocks a write and does not respond is reported as failed. The primary continues without it only after the cluster manager has
-//! committed the failure.
+//! The primary's end of the replication stream to one replica.
 
-use super::delay::Limits;
-use super::reconcile::Scope;
-use super::recovery::peer;
-use super::{IndicesService, ShardKey};
+use super::routing_of;
+use crate::recovery::peer;
+use crate::{IndicesService, ShardKey};
 use crate::history::operations::to_wire;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::ShardCalls;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, AllocationId, Backoff, Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, SessionId, log, planted};
+use tandem_common::{Action, AllocationId, Backoff, Context, Error, Result, SeqNo, SessionId, log, planted};
 use tandem_proto::shard as wire;
-use tandem_shard::{IndexShard, RetentionLease};
+use tandem_shard::IndexShard;
 use tandem_state::command::{Command, PrimaryClaim, ShardFailed, ShardStarted};
 use tandem_state::{ClusterState, ShardRouting};
 use tokio::sync::{Mutex, oneshot};
@@ -53,144 +43,20 @@ const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The initial and the maximum backoff before a stream restarts.
 const PAUSE_FIRST: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// The grace period before the retention lease of a replica that is not in the cluster state is removed.
-const LEASE_GRACE: Duration = Duration::from_secs(60);
 const ACTION: Action = Action("internal:index/shard/replication");
 
-/// The streams of a node, by shard and copy.
-pub(crate) type Streams = BTreeMap<(ShardKey, AllocationId), Handle>;
-
-/// The locks under which replicas are brought in sync. Like reports, they outlive their streams.
-pub(crate) type InSyncLocks = BTreeMap<(ShardKey, AllocationId), Weak<Mutex<()>>>;
-
-/// A running stream.
-pub(crate) struct Handle {
-    identity: StreamIdentity,
-    cancelled: CancellationToken,
-}
-
-/// The primary term and history that a stream runs under. A change of either restarts the stream.
-#[derive(Clone, PartialEq, Eq)]
-struct StreamIdentity {
-    primary_term: PrimaryTerm,
-    /// A replica learns of a fork when the restarted stream matches the translogs again.
-    history: HistoryId,
-}
-
-/// Starts missing streams and cancels obsolete ones.
-///
-/// The primary and its term are taken from the cluster state, even if the local copy is not yet active under that term. A follower that is
-/// being promoted first waits for its replicas, and they accept only the new term.
-pub(crate) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, scope: &Scope) {
-    let mut wanted: BTreeMap<(ShardKey, AllocationId), (StreamIdentity, AllocationId, Arc<IndexShard>)> = BTreeMap::new();
-    // The shards whose primary is on this node. Only these may drop a replica based on the cluster state.
-    let mut present: BTreeMap<ShardKey, Arc<IndexShard>> = BTreeMap::new();
-    for (key, me, session, shard) in active_primaries(indices, state, scope) {
-        let is_this_copy =
-            |copy: &ShardRouting| copy.is_started() && copy.allocation_id.as_ref() == Some(&me) && copy.session == Some(session);
-        let Some(index) = state.index_by_uuid(&key.0) else { continue };
-        if !state.primary(&key.0, key.1).is_some_and(is_this_copy) {
-            continue;
-        }
-        let Some(metadata) = index.shards.get(key.1 as usize) else { continue };
-
-        let copies = state.copies(&key.0, key.1);
-        let assigned = copies.iter().filter(|copy| copy.is_assigned()).filter_map(|copy| copy.allocation_id.clone());
-        let mut others: BTreeSet<AllocationId> = assigned.chain(metadata.in_sync.iter().cloned()).collect();
-        others.remove(&me);
-        end_leases(indices, &shard, &others);
-
-        let identity = StreamIdentity { primary_term: metadata.primary_term, history: shard.history().history };
-        present.insert(key.clone(), Arc::clone(&shard));
-        for id in others {
-            wanted.insert((key.clone(), id), (identity.clone(), me.clone(), Arc::clone(&shard)));
-        }
-    }
-
-    let mut streams = indices.streams.lock();
-    streams.retain(|place, handle| {
-        if !scope.has(&place.0.0) {
-            return true;
-        }
-        let stays = wanted.get(place).is_some_and(|(identity, ..)| *identity == handle.identity);
-        if !stays {
-            handle.cancelled.cancel();
-            // The cluster state shows the replica as neither in sync nor assigned. Only now may the primary continue without it.
-            if let Some(shard) = present.get(&place.0)
-                && !wanted.contains_key(place)
-            {
-                shard.remove_copy(&place.1);
-            }
-        }
-        stays
-    });
-
-    for ((key, id), (identity, me, shard)) in wanted {
-        if streams.contains_key(&(key.clone(), id.clone())) {
-            continue;
-        }
-        let cancelled = CancellationToken::new();
-        let claim = PrimaryClaim { allocation_id: me, primary_term: identity.primary_term };
-        streams.insert((key.clone(), id.clone()), Handle { identity, cancelled: cancelled.clone() });
-        let stream = Arc::new(Stream { indices: Arc::clone(indices), key, id, claim, shard, cancelled: cancelled.clone() });
-        indices.tasks.spawn("copy-stream", async move {
-            tokio::select! {
-                biased;
-                () = cancelled.cancelled() => {}
-                () = stream.run() => {}
-            }
-        });
-    }
-}
-
-/// Removes the retention leases of abandoned peer recoveries. Recent leases stay, because this node may not know their replica yet.
-fn end_leases(indices: &IndicesService, shard: &Arc<IndexShard>, copies: &BTreeSet<AllocationId>) {
-    let young = clock::wall_millis() - i64::try_from(LEASE_GRACE.as_millis()).unwrap_or(0);
-    let is_over = |lease: &RetentionLease| lease.timestamp < young && peer::copy_of(&lease.id).is_some_and(|copy| !copies.contains(&copy));
-    for lease in shard.leases().into_iter().filter(is_over) {
-        let shard = Arc::clone(shard);
-        indices.tasks.spawn("end-lease", async move {
-            match shard.remove_lease(&lease.id).await {
-                Ok(()) | Err(Error::RetentionLeaseNotFound { .. }) => {}
-                Err(error) => log::info!(lease = lease.id, %error, "the retention lease of a failed recovery was not removed"),
-            }
-        });
-    }
-}
-
-/// The copies on this node that are, or were until just now, primaries. Omits a copy that still has to truncate its translog for a
-/// promotion or a fork: a replica is matched only once per term, and would keep the truncated operations.
-fn active_primaries(
-    indices: &IndicesService,
-    state: &ClusterState,
-    scope: &Scope,
-) -> Vec<(ShardKey, AllocationId, SessionId, Arc<IndexShard>)> {
-    let slots = indices.slots.lock();
-    let active = scope.slots(&slots).into_iter().filter_map(|(key, slot)| {
-        let (_, role) = slot.active?;
-        if slot.leaving || !role.is_primary() {
-            return None;
-        }
-
-        let shard = slot.shard.as_ref()?;
-        let cut = state.index_by_uuid(&key.0).and_then(|index| Limits::of(state, index, key.1).pending_cut(shard));
-        (cut.is_none() || slot.is_cut_back).then(|| (key.clone(), slot.allocation_id.clone(), slot.session, Arc::clone(shard)))
-    });
-    active.collect()
-}
-
 /// The replication stream to one replica.
-struct Stream {
-    indices: Arc<IndicesService>,
-    key: ShardKey,
-    id: AllocationId,
-    claim: PrimaryClaim,
-    shard: Arc<IndexShard>,
-    cancelled: CancellationToken,
+pub(super) struct Stream {
+    pub(super) indices: Arc<IndicesService>,
+    pub(super) key: ShardKey,
+    pub(super) id: AllocationId,
+    pub(super) claim: PrimaryClaim,
+    pub(super) shard: Arc<IndexShard>,
+    pub(super) cancelled: CancellationToken,
 }
 
 impl Stream {
-    async fn run(self: &Arc<Self>) {
+    pub(super) async fn run(self: &Arc<Self>) {
         let mut backoff = Backoff::new(PAUSE_FIRST, PAUSE_MAX, Duration::ZERO);
         let mut silent_since: Option<Instant> = None;
         let mut was_heard = false;
@@ -271,7 +137,8 @@ impl Stream {
 
         let history = self.shard.history();
         let blocks_writes = self.shard.copies_in_sync().contains(&self.id) && self.shard.confirmed_checkpoint() < history.max_seq_no;
-        let patience = match self.shard.recovered_max_seq_no().filter(|_| !was_heard) {
+        let recovered_max_seq_no = if was_heard { None } else { self.shard.recovered_max_seq_no() };
+        let patience = match recovered_max_seq_no {
             Some(began) if began >= history.max_seq_no => RETURN_WAIT,
             None if self.routing().is_none() => Duration::ZERO,
             _ => SILENCE_MAX + self.indices.cluster.slow_disk_allowance(),
@@ -323,7 +190,10 @@ impl Stream {
         let calls = self.calls()?;
         let history = self.shard.history();
         let lineage = to_bytes(&history.lineage)?;
-        let recovered_max_seq_no = self.shard.recovered_max_seq_no().filter(|_| self.may_replace_primary()).map(|began| began.0);
+        let recovered_max_seq_no = match self.shard.recovered_max_seq_no() {
+            Some(began) if self.may_replace_primary() => Some(began.0),
+            _ => None,
+        };
         let request = wire::MatchRequest { copy: Some(self.copy_ref()), lineage, end: history.max_seq_no.0, recovered_max_seq_no };
         let matched = self.while_routed(Box::pin(calls.r#match(request, MATCH_TIMEOUT))).await?;
         let session = SessionId(matched.session);
@@ -536,127 +406,5 @@ impl Stream {
                 false
             }
         }
-    }
-}
-
-/// Returns the routing entry for an allocation id, if that copy is assigned.
-fn routing_of(state: &ClusterState, key: &ShardKey, id: &AllocationId) -> Option<ShardRouting> {
-    let mut copies = state.copies(&key.0, key.1).iter();
-    copies.find(|copy| copy.allocation_id.as_ref() == Some(id) && copy.is_assigned()).cloned()
-}
-
-/// On a replica, finds the last operation that it shares with the primary.
-///
-/// # Errors
-/// The copy is not open on this node, the sender is a stale primary, the translogs have too little in common, or the replica has possibly
-/// acknowledged operations that the primary lacks.
-#[tandem_common::boxed]
-pub async fn match_copy(indices: &IndicesService, _context: &Context, request: wire::MatchRequest) -> Result<wire::MatchResponse> {
-    let (key, id, primary_term) = read_ref(request.copy)?;
-    let (shard, session) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
-    let lineage = serde_json::from_slice(&request.lineage)
-        .map_err(|error| Error::illegal_argument(format!("the lineage of a primary cannot be read: {error}")))?;
-
-    shard.activate_replica(primary_term).await?;
-    indices.note_replica(&key, &id, primary_term);
-
-    // This check must precede the match, which would truncate the acknowledged operations that the primary has lost.
-    if let Some(began) = request.recovered_max_seq_no.filter(|began| shard.has_more_than(primary_term, &lineage, SeqNo(*began))) {
-        let detail = format!("this copy goes up to [{}], the log of the primary to [{began}]", shard.history().max_seq_no);
-        return Err(Error::HistoryMismatch { seq_no: began, detail });
-    }
-
-    let last = shard.match_log(primary_term, &lineage, SeqNo(request.end)).await?;
-    if shard.ceiling().is_some() {
-        // The copy may just have learned of its promotion, which lifts the ceiling.
-        indices.changed(&key);
-    }
-    Ok(wire::MatchResponse { last: last.0, session: session.0 })
-}
-
-/// On a replica, appends the next operations from the primary.
-///
-/// # Errors
-/// The copy is not open on this node, the sender is a stale primary, or the sequence numbers have a gap.
-#[tandem_common::boxed]
-pub async fn append_to_copy(
-    indices: &IndicesService,
-    context: &Context,
-    request: wire::ReplicateRequest,
-) -> Result<wire::ReplicateResponse> {
-    let (key, id, primary_term) = read_ref(request.copy)?;
-    let (shard, _) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
-
-    let mapping_version = request.operations.iter().map(|operation| operation.mapping_version).max();
-    if let Some(version) = mapping_version.filter(|version| *version > shard.mapping().version && shard.ceiling().is_none()) {
-        // The mapping update was committed before the primary wrote the operation, so it will reach this node, unless a delay has begun.
-        let newer = |state: &ClusterState| {
-            let index = state.index_by_uuid(&key.0)?;
-            (index.mapping.version >= version || state.holds_back(index)).then(|| Arc::clone(&index.mapping))
-        };
-        let mapping = indices.cluster.wait_for(context, newer).await;
-        shard.set_mapping(mapping.ok_or_else(|| Error::ShardNotReady { reason: format!("mapping version [{version}] has not arrived") })?);
-    }
-
-    let count = request.operations.len() as u64;
-    let operations = request.operations.into_iter().map(super::history::operations::from_wire).collect();
-    let previous = SeqNo(request.previous);
-    let global = SeqNo(request.global_checkpoint);
-    let progress = shard.append_as_replica(primary_term, previous, operations, global, context.deadline).await?;
-    if count > 0 && routing_of(&indices.cluster.state(), &key, &id).is_some_and(|copy| !copy.is_started()) {
-        indices.note_recovered(&key, count);
-    }
-
-    // Replace the retention leases only now that the append has verified the sender's primary term.
-    if let Some(leases) = &request.leases {
-        let leases: Vec<RetentionLease> = serde_json::from_slice(leases)
-            .map_err(|error| Error::illegal_argument(format!("the leases of a primary cannot be read: {error}")))?;
-        excuse_recoveries(shard.replace_leases(leases.clone()).await, &leases)?;
-    }
-    Ok(wire::ReplicateResponse { local_checkpoint: progress.local_checkpoint.0, refreshed_checkpoint: progress.refreshed_checkpoint.0 })
-}
-
-/// Drops the error of a replica that has stored `leases` and lacks only history that peer recoveries hold. A recovery leases all that the
-/// primary retains, and each copy trims on its own, so a healthy replica may have less. Only the leases of other holders must be served
-/// after a promotion: a recovery can start again. Pure.
-fn excuse_recoveries(replaced: Result<()>, leases: &[RetentionLease]) -> Result<()> {
-    let Err(Error::HistoryNotAvailable { lowest, .. }) = replaced else { return replaced };
-    let needed = leases.iter().filter(|lease| peer::copy_of(&lease.id).is_none()).map(|lease| lease.retaining_seq_no.0).min();
-    match needed {
-        Some(from) if from < lowest => Err(Error::HistoryNotAvailable { from, lowest }),
-        _ => Ok(()),
-    }
-}
-
-fn read_ref(copy: Option<wire::CopyRef>) -> Result<(ShardKey, AllocationId, PrimaryTerm)> {
-    let copy = copy.ok_or_else(|| Error::illegal_argument("the copy is missing"))?;
-    Ok(((tandem_common::IndexUuid(copy.index_uuid), copy.shard), AllocationId(copy.allocation_id), PrimaryTerm(copy.primary_term)))
-}
-
-fn not_here(id: &AllocationId) -> Error {
-    Error::ShardNotReady { reason: format!("the copy [{id}] is not open here") }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_replica_needs_the_history_of_every_lease_but_those_of_peer_recoveries() {
-        let lease =
-            |id: &str, from| RetentionLease { id: id.to_owned(), retaining_seq_no: SeqNo(from), timestamp: 0, source: String::new() };
-        let recovery = lease(&peer::lease_id(&AllocationId("target".into())), 0);
-        let lacks = |from| Error::HistoryNotAvailable { from, lowest: 2 };
-        let table = [
-            (vec![recovery.clone()], Ok(())),
-            (vec![recovery.clone(), lease("follower", 2)], Ok(())),
-            (vec![recovery.clone(), lease("follower", 1)], Err(lacks(1))),
-            (vec![lease("follower", 0)], Err(lacks(0))),
-        ];
-        for (leases, expected) in table {
-            assert_eq!(excuse_recoveries(Err(lacks(0)), &leases), expected, "{leases:?}");
-        }
-        let other = Error::internal("the leases were not stored");
-        assert_eq!(excuse_recoveries(Err(other.clone()), &[recovery]), Err(other));
     }
 }
