@@ -89,7 +89,11 @@ impl IndicesService {
 
         *self.sizes.data_bytes.lock() = Some(data);
         // The folder of the indices comes with the first shard.
-        let space = fs::disk_space(self.folder.parent().filter(|_| !fs::exists(&self.folder)).unwrap_or(&self.folder))?;
+        let measured = match self.folder.parent() {
+            Some(parent) if !fs::exists(&self.folder) => parent,
+            _ => &self.folder,
+        };
+        let space = fs::disk_space(measured)?;
         report.usage = DiskUsage { total: space.total, available: space.available, data, arriving, enforced_from: None };
         Ok(report)
     }

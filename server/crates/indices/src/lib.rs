@@ -282,7 +282,10 @@ impl IndicesService {
         is_unready: &(dyn Fn(&ShardKey) -> bool + Sync),
     ) -> Result<Arc<IndexShard>> {
         let key = (index.uuid.clone(), shard);
-        let ready = || self.active_primary(&key).ok().map(|(found, _)| found).filter(|_| !is_unready(&key));
+        let ready = || {
+            let (found, _) = self.active_primary(&key).ok()?;
+            if is_unready(&key) { None } else { Some(found) }
+        };
         if let Some(found) = ready() {
             return Ok(found);
         }

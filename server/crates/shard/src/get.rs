@@ -93,7 +93,7 @@ impl Inner {
                 let sequencer = self.sequencer.lock();
                 (sequencer.versions.get(id), sequencer.held_from, sequencer.ceiling)
             };
-            if let Some(from) = held_from.filter(|_| !has_entered) {
+            if !has_entered && let Some(from) = held_from {
                 self.enter_released(from).await?;
                 has_entered = true;
                 continue;

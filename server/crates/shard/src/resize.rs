@@ -158,7 +158,8 @@ impl IndexShard {
                     self.refresh().await?;
                     clock::sleep(FULL_PAUSE).await;
                 }
-                outcome => return outcome.map(drop),
+                Err(error) => return Err(error),
+                Ok(_) => return Ok(()),
             }
         }
     }

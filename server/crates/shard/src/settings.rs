@@ -58,10 +58,11 @@ impl ShardSettings {
             search_idle_after: SEARCH_IDLE_AFTER.get(settings).unwrap_or_default(),
             gc_deletes: GC_DELETES.get(settings).unwrap_or_default(),
             document_limits: DocumentLimits::from_settings(settings),
-            graph_threshold: usize::try_from(KNN_APPROXIMATE_THRESHOLD.get(settings))
-                .ok()
-                .filter(|_| INDEX_KNN.get(settings))
-                .unwrap_or(usize::MAX),
+            graph_threshold: if INDEX_KNN.get(settings) {
+                usize::try_from(KNN_APPROXIMATE_THRESHOLD.get(settings)).unwrap_or(usize::MAX)
+            } else {
+                usize::MAX
+            },
             rounds_vectors: KNN_DERIVED_SOURCE.get(settings),
             codec: Codec::of(settings),
             merged_segment_bytes_max: bytes(MAX_MERGED_SEGMENT),

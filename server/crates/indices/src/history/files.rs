@@ -51,7 +51,7 @@ impl PinnedCommit {
         let (shard, _) = services.indices.active_primary(&self.shard)?;
         match shard.leases().into_iter().find(|lease| lease.id == self.lease_id) {
             Some(lease) => {
-                super::leases::unless_disk_is_full(shard.renew_lease(&lease.id, lease.retaining_seq_no, &lease.source).await.map(drop))
+                super::leases::unless_disk_is_full(shard.renew_lease(&lease.id, lease.retaining_seq_no, &lease.source).await)
             }
             None => Ok(()),
         }
@@ -86,12 +86,6 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     if request.feature_level < feature_level::OLDEST_PEER {
         // Followers of every release try again after this error.
         return Err(Error::ShardNotReady { reason: feature_level::too_old("the follower") });
-    }
-    // Checked before a relay, which hides who asks.
-    if context.subject != Subject::Node
-        && let Some(index) = services.cluster.state().index_by_uuid(&shard_key(request.shard.as_ref()).0)
-    {
-        index.check_follower_level(request.feature_level)?;
     }
     if let Some(calls) = primary {
         return calls.begin(request, context.remaining()).await;

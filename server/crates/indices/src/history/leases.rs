@@ -28,7 +28,10 @@ pub(crate) const PROMOTION: &str = "promotion";
 /// take its own delayed followers across the fork. Without the lease those need a delta resync, so a promotion does not wait for it.
 pub(crate) fn retain_from_fork(indices: &IndicesService, index: &IndexMetadata, shard: &Arc<IndexShard>) {
     let is_promoted = indices.cluster.state().group_of_leader(index).is_some_and(|group| group.promotions > 0);
-    let Some(fork) = shard.history().lineage.forks.pop().filter(|_| is_promoted) else { return };
+    if !is_promoted {
+        return;
+    }
+    let Some(fork) = shard.history().lineage.forks.pop() else { return };
     let shard = Arc::clone(shard);
     indices.tasks.spawn("promotion-lease", async move {
         match shard.add_lease(PROMOTION, fork.fork.next(), PROMOTION).await {
@@ -127,10 +130,10 @@ async fn store(
 }
 
 /// Ignores that a lease could not be stored for lack of space. The next renewal tries again.
-pub(super) fn unless_disk_is_full(stored: Result<()>) -> Result<()> {
+pub(super) fn unless_disk_is_full<T>(stored: Result<T>) -> Result<()> {
     match stored {
-        Err(Error::DiskFull { .. }) => Ok(()),
-        other => other,
+        Ok(_) | Err(Error::DiskFull { .. }) => Ok(()),
+        Err(error) => Err(error),
     }
 }
 

@@ -58,7 +58,10 @@ pub struct HistoryServices {
 /// Requests from nodes of this cluster are never forwarded, because those nodes do their own routing.
 fn elsewhere(services: &HistoryServices, context: &Context, shard: Option<&wire::ShardRef>, need: Need) -> Result<Option<HistoryCalls>> {
     guard::check(&services.access, context, shard, need)?;
-    let Some(shard) = shard.filter(|_| context.subject != Subject::Node) else { return Ok(None) };
+    if context.subject == Subject::Node {
+        return Ok(None);
+    }
+    let Some(shard) = shard else { return Ok(None) };
     let state = services.cluster.state();
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
     if let Some(index) = state.live_index(&uuid).filter(|index| !state.is_replicable(index)) {

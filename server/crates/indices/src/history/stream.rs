@@ -107,7 +107,7 @@ async fn serve(
     let sent = AtomicI64::new(begin.from_seq_no - 1);
     let stream = Stream { outlet, shard, followers, follower, incarnation, sent, credit: watch::channel(Credit::of(&first)).0 };
 
-    let before_relay = first.follower.as_ref().filter(|_| begin.relayed).map(|follower| follower.connection);
+    let before_relay = if begin.relayed { first.follower.as_ref().map(|follower| follower.connection) } else { None };
     let heartbeat = services.confirmations.heartbeats.of(Route { connection, before_relay });
     let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?, heartbeat)?;
     tokio::select! {

@@ -91,15 +91,16 @@ pub async fn copy(
         damaged += usize::from(matches!(error, Error::Corrupt { .. }));
         // A group removes the follower of a deleted index itself.
         let is_for_group =
-            matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) && entry.is_some_and(|entry| entry.taken.is_some());
+            matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) && entry.is_some_and(|entry| entry.is_in_group());
         let may_pass = is_for_group || error.is_retryable() || (matches!(error, Error::Corrupt { .. }) && damaged < DAMAGED_MAX);
-        if let Some(entry) = entry.filter(|_| !may_pass) {
+        if !may_pass && let Some(entry) = entry {
             let error =
                 if leader_is_gone(&state, remotes, source).await { Error::IndexNotFound { index: source.index.to_owned() } } else { error };
             let pause = PauseReplication {
                 follower_index: source.follower.name.clone(),
                 state: ReplicationState::Failed,
                 reason: error.to_string(),
+                cause: None,
                 epoch: Some(entry.epoch),
             };
             match cluster.submit(&Context::background(ACTION), Command::PauseReplication(pause)).await {

@@ -26,7 +26,7 @@ use tokio::sync::watch;
 
 /// The timeout of one request to the source.
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(60);
-/// The timeout for pinning a commit, for which a source of 0.12 reads and verifies all its files.
+/// The timeout for pinning a commit.
 const BEGIN_LIMIT: Duration = Duration::from_secs(3_600);
 /// How many bytes of translog are requested at once.
 const LOG_BYTES: u32 = 4 << 20;
@@ -96,7 +96,11 @@ impl Copying<'_> {
         let Some(commit) = self.earlier.interrupted.lock().clone() else { return Ok(None) };
         match self.keep_pinned(&commit).await {
             Err(error) if error.is_unreachable_or_timeout() => Err(error),
-            kept => Ok(self.earlier.interrupted.lock().take().filter(|_| kept.is_ok())),
+            Err(_) => {
+                *self.earlier.interrupted.lock() = None;
+                Ok(None)
+            }
+            Ok(()) => Ok(self.earlier.interrupted.lock().take()),
         }
     }
 
@@ -104,7 +108,8 @@ impl Copying<'_> {
     async fn keep_pinned(&self, commit: &wire::BeginResponse) -> Result<()> {
         let name = commit.files.first().map(|file| file.name.clone()).unwrap_or_default();
         let request = wire::ReadFileRequest { commit_id: commit.commit_id, name, offset: 0, length: 0, shard: Some(self.shard.clone()) };
-        self.calls.read_file(request, CALL_LIMIT).await.map(drop)
+        self.calls.read_file(request, CALL_LIMIT).await?;
+        Ok(())
     }
 
     async fn read_commit(&self, commit: &wire::BeginResponse, whole_log: bool) -> Result<Arc<IndexShard>> {

@@ -190,7 +190,7 @@ fn insert_runs(set: &mut RoaringTreemap, first: u64, mut runs: &[u8]) -> Option<
         }
         (present, at) = (!present, end);
     }
-    (at == BLOCK_LENGTH).then_some(())
+    if at == BLOCK_LENGTH { Some(()) } else { None }
 }
 
 impl FromIterator<SeqNo> for SeqNoSet {

@@ -225,7 +225,9 @@ pub(crate) fn find_operations(searcher: &ShardSearcher, wanted: &SeqNoSet) -> Re
     let mut found = HashMap::new();
     let (Some(lowest), Some(highest)) = (wanted.iter().next(), wanted.iter().last()) else { return Ok(found) };
     searcher.visit_live(lowest..=highest, |seq_no, address| {
-        found.extend(wanted.contains(seq_no).then_some((seq_no, address)));
+        if wanted.contains(seq_no) {
+            found.insert(seq_no, address);
+        }
         Ok(())
     })?;
     Ok(found)

@@ -116,7 +116,7 @@ impl Engine {
         let mut added = (!is_superseded && matches!(operation.kind, LoggedKind::Index { .. })).then_some(operation);
         let mut replaces = !operation.fresh;
         planted!(DeletionLost, self.directory.root(), replaces &= added.is_some());
-        planted!(ReplicatedDocumentLost, added = added.filter(|_| operation.seq_no.0 % 50 != 49));
+        planted!(ReplicatedDocumentLost, added = if operation.seq_no.0 % 50 == 49 { None } else { added });
         Change { removed: replaces.then_some(&operation.id), added }
     }
 

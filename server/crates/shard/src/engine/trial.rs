@@ -48,7 +48,7 @@ impl Engine {
     }
 
     fn try_segment(&self, records: &[Record<'_>], documents: &dyn Fn(&Record<'_>) -> Vec<IndexDocument>) -> Result<()> {
-        let write = || {
+        let write = || -> tantivy::Result<()> {
             let settings = IndexSettings {
                 docstore_compression: Compressor::None,
                 docstore_compress_dedicated_thread: false,
@@ -60,7 +60,8 @@ impl Engine {
             let without_graphs = VectorsPlugin::new(|| true, &Arc::new(AtomicUsize::new(usize::MAX)));
             let mut open = OpenSegment::begin(index.new_segment())?.with_vectors(VectorsWriter::new(&self.schema, without_graphs));
             records.iter().try_for_each(|record| open.add(record.meta.id, documents(record)))?;
-            open.write().map(drop)
+            open.write()?;
+            Ok(())
         };
         if records.is_empty() { Ok(()) } else { blocking::here(|| write().map_err(failed)) }
     }

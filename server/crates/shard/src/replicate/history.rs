@@ -219,7 +219,8 @@ impl Inner {
 
     /// Returns how long a lease lasts without renewal. Always `None` on a replica, which never expires leases.
     pub(crate) fn lease_period(&self) -> Option<Duration> {
-        self.settings.load().lease_period.filter(|_| !self.is_replica())
+        let period = self.settings.load().lease_period?;
+        if self.is_replica() { None } else { Some(period) }
     }
 
     /// Whether this copy receives its operations from a primary in the same cluster.

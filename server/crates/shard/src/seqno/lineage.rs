@@ -85,8 +85,11 @@ impl Lineage {
     /// if they never part, or have no history in common.
     pub fn fork_point(&self, other: &Lineage) -> Option<SeqNo> {
         let differs = |seq_no: SeqNo| self.history_at(seq_no) != other.history_at(seq_no);
+        if differs(SeqNo::NONE) {
+            return None;
+        }
         let forks = self.forks.iter().chain(&other.forks).map(|fork| fork.fork);
-        forks.filter(|fork| differs(SeqNo(fork.0.saturating_add(1)))).min().filter(|_| !differs(SeqNo::NONE))
+        forks.filter(|fork| differs(SeqNo(fork.0.saturating_add(1)))).min()
     }
 
     /// Returns the highest op term in the translog.

@@ -49,7 +49,10 @@ impl ReplicationTracker {
     /// recorded under another primary are discarded.
     pub fn activate<'a>(&mut self, own: &str, others: impl IntoIterator<Item = &'a str>) -> SeqNo {
         self.copies.retain(|name, _| name == own);
-        self.inherited = self.copies.get(own).filter(|_| self.ceiling.is_some()).map_or(SeqNo::NONE, |state| state.local_checkpoint);
+        self.inherited = match self.copies.get(own) {
+            Some(state) if self.ceiling.is_some() => state.local_checkpoint,
+            _ => SeqNo::NONE,
+        };
         self.active = true;
         self.expect(others)
     }
@@ -132,7 +135,7 @@ impl ReplicationTracker {
     /// Removes `copy` from the in-sync set but keeps tracking it. The last in-sync copy is never removed.
     pub fn unmark(&mut self, copy: &str) {
         let others_in_sync = self.copies.iter().any(|(name, state)| name != copy && state.in_sync);
-        if let Some(state) = self.copies.get_mut(copy).filter(|_| others_in_sync) {
+        if others_in_sync && let Some(state) = self.copies.get_mut(copy) {
             state.in_sync = false;
         }
         self.recompute();

@@ -319,7 +319,10 @@ impl NrtDirectory {
         if self.inner.state.lock().unsynced.is_empty() {
             return Ok(());
         }
-        self.once(|| self.synced_commit().map(drop))
+        self.once(|| {
+            self.synced_commit()?;
+            Ok(())
+        })
     }
 
     /// Runs `work`, unless an earlier call failed for a reason other than a full disk.
