@@ -4,7 +4,7 @@
 //! each other, so neither tags nor fields may change.
 
 use super::Services;
-use super::write::wire::decode;
+use super::decode::decode;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::Serialize;

@@ -1,30 +1,12 @@
-//! Requests about one shard copy that return nothing.
+//! Reaches the shard copies of indices on their nodes.
 
 use super::ask::{Request, ask};
-use super::vectors::VectorOrder;
 use super::{Services, ShardsHeader};
-use crate::admin::{block, clear_cache};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use tandem_common::{Context, IndexUuid};
+use tandem_cluster::ClusterService;
+use tandem_common::{Context, IndexUuid, NodeId, PrimaryTerm};
 use tandem_state::{ClusterState, IndexMetadata};
-
-crate::requests! {
-    HANDLERS by ask, |services: &Services, context|
-
-    /// Waits until the node has applied a version of the cluster state, and then for the writes in flight on one primary.
-    DrainWrites { uuid: IndexUuid, shard: u32, version: u64 } -> (), "Stream/DrainWrites" => "Stream/Done" {
-        block::drain_here(services, context, &(uuid, shard), version).await
-    }
-    /// Clears caches of one copy.
-    ClearCache { uuid: IndexUuid, shard: u32, caches: clear_cache::Caches } -> (), "Stream/ClearCache" => "Stream/Done" {
-        caches.clear(&*services.indices.serving(context, &(uuid, shard)).await?);
-        Ok(())
-    }
-    /// Opens or closes the vectors of one copy.
-    PrepareVectors { uuid: IndexUuid, shard: u32, order: VectorOrder } -> (), "Stream/Vectors" => "Stream/Done" {
-        order.carry_out(services, context, (uuid, shard)).await
-    }
-}
 
 /// Sends a request about each started copy of these indices to its node. The header counts copies.
 pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
@@ -39,7 +21,10 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
         for (shard, routing) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in routing.iter().filter(|copy| !copy.is_target()) {
                 total += 1;
-                let Some(node) = copy.node.as_ref().filter(|_| copy.is_started()) else { continue };
+                if !copy.is_started() {
+                    continue;
+                }
+                let Some(node) = &copy.node else { continue };
                 copies.push((&index.name, shard, node));
                 asked.push(ask(services, context, node, request(index.uuid.clone(), shard), context.remaining()));
             }
@@ -50,4 +35,21 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
         header.count(index, shard, node, &outcome);
     }
     header
+}
+
+/// Returns the nodes that have copies of these indices.
+pub(crate) fn nodes_of(cluster: &ClusterService, uuids: &[IndexUuid]) -> Vec<NodeId> {
+    let state = cluster.state();
+    let copies = uuids.iter().flat_map(|uuid| state.shards(uuid).iter().flatten());
+    let nodes: BTreeSet<NodeId> = copies.filter_map(|copy| copy.node.clone()).collect();
+    nodes.into_iter().collect()
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Waits until a copy is active under at least this primary term.
+    AwaitActive(uuid: IndexUuid, shard: u32, primary_term: PrimaryTerm) -> (), "ActiveSince" => "Done" {
+        services.indices.wait_for_primary_term(context, &(uuid, shard), primary_term).await
+    }
 }

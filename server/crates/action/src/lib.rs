@@ -12,6 +12,7 @@ pub mod admin;
 pub mod ask;
 pub mod certificates;
 pub mod copies;
+mod decode;
 pub mod drain;
 pub mod ingest;
 pub mod memory;

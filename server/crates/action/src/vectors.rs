@@ -1,7 +1,7 @@
 //! `cluster:admin/knn_*`: opens and closes the vectors of indices, and reports on their use.
 
-use super::copies::{PrepareVectors, tell_copies};
 use super::{Services, ShardsHeader};
+use crate::copies::tell_copies;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::INDEX_KNN;
-use tandem_common::{Context, Error, Result, Tasks};
+use tandem_common::{Context, Error, IndexUuid, Result, Tasks};
 use tandem_index::vectors::usage::VectorCounts;
 use tandem_indices::ShardKey;
 use tandem_query::query::KnnLimit;
@@ -146,6 +146,15 @@ impl VectorQueries {
             };
             *counts = (counts.0 + 1, counts.1 + u64::from(has_filter));
         });
+    }
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Opens or closes the vectors of one copy.
+    PrepareVectors { uuid: IndexUuid, shard: u32, order: VectorOrder } -> (), "Stream/Vectors" => "Stream/Done" {
+        order.carry_out(services, context, (uuid, shard)).await
     }
 }
 

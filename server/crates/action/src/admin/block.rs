@@ -6,11 +6,10 @@
 use crate::Services;
 use crate::admin::delete_index;
 use crate::ask::ask;
-use crate::copies::DrainWrites;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_WRITE};
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, UpdateIndexSettings};
@@ -75,7 +74,16 @@ pub async fn drain(services: &Services, context: &Context, state: &ClusterState,
     tandem_common::join_all(asked).await.into_iter().collect()
 }
 
-pub(crate) async fn drain_here(services: &Services, context: &Context, key: &ShardKey, version: u64) -> Result<()> {
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Waits until the node has applied a version of the cluster state, and then for the writes in flight on one primary.
+    DrainWrites { uuid: IndexUuid, shard: u32, version: u64 } -> (), "Stream/DrainWrites" => "Stream/Done" {
+        drain_here(services, context, &(uuid, shard), version).await
+    }
+}
+
+async fn drain_here(services: &Services, context: &Context, key: &ShardKey, version: u64) -> Result<()> {
     let timed_out = || Error::Timeout { reason: format!("[{}][{}] timed out while waiting for the writes in flight", key.0, key.1) };
     services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(timed_out)?;
     // A copy that is not active has admitted nothing.

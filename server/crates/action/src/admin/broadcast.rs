@@ -1,14 +1,15 @@
 //! `indices:admin/{refresh,flush,forcemerge}`: broadcasts one request to every shard copy of the given indices.
 
 use crate::ask::ask;
-use crate::requests::{Flush, ForceMerge, Refresh, RefreshInSync};
+use crate::write::refresh::RefreshInSync;
 use crate::{Services, ShardsHeader};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
+use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Context, Error, NodeId, Result};
+use tandem_common::{Context, Error, IndexUuid, NodeId, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardRouting};
 
@@ -201,7 +202,11 @@ async fn refresh_joining(
     let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
     let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
     let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());
-    let Some(node) = primary.filter(|_| copies.iter().any(is_joining)) else { return Ok(()) };
+    let Some(node) = primary else { return Ok(()) };
+    if !copies.iter().any(is_joining) {
+        return Ok(());
+    }
+
     let refreshed = ask(services, context, node, RefreshInSync(index.uuid.clone(), number), context.remaining()).await;
     refreshed.map_err(|error| ShardFailure {
         shard: number,
@@ -254,4 +259,30 @@ async fn started_primary(cluster: &ClusterService, context: &Context, index: &In
     });
     let missing = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
     started.await.ok_or_else(missing)?
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Refreshes one copy, making all acknowledged writes searchable.
+    Refresh(uuid: IndexUuid, shard: u32) -> (), "Refresh" => "Done" {
+        services.indices.serving(context, &(uuid, shard)).await?.refresh_acknowledged(context.deadline).await?;
+        Ok(())
+    }
+    /// Flushes one copy.
+    Flush(uuid: IndexUuid, shard: u32) -> (), "Flush" => "Done" {
+        services.indices.serving(context, &(uuid, shard)).await?.flush().await
+    }
+    /// Force-merges the acknowledged writes of one copy down to the given number of segments, and flushes it.
+    ForceMerge(uuid: IndexUuid, shard: u32, segments: usize) -> (), "ForceMerge" => "Done" {
+        // Only the merge itself may take hours.
+        let waiting = context.within(context.remaining().min(DEFAULT_TIMEOUT));
+        let copy = services.indices.serving(&waiting, &(uuid, shard)).await?;
+        match copy.refresh_acknowledged(waiting.deadline).await {
+            // A copy that cannot catch up in time still merges what it has.
+            Ok(()) | Err(Error::Timeout { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        copy.force_merge_and_flush(segments).await
+    }
 }

@@ -1,9 +1,9 @@
 //! `indices:admin/cache/clear`: empties the caches of every copy.
 
-use crate::copies::{ClearCache, tell_copies};
+use crate::copies::tell_copies;
 use crate::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
-use tandem_common::{Context, Result};
+use tandem_common::{Context, IndexUuid, Result};
 use tandem_shard::IndexShard;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
@@ -14,7 +14,7 @@ pub struct Caches {
     pub request: bool,
     /// The fielddata of the fields that match these patterns, or of all if there is none.
     pub field_data: Option<Vec<String>>,
-    /// The filter cache, which is OpenSearch's query cache. Nodes of 0.12 ignore this field and the next.
+    /// The filter cache, which is OpenSearch's query cache.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub filters: bool,
     /// All else that is cached for segments.
@@ -48,4 +48,14 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
     Ok(tell_copies(services, context, &state, &found, &|uuid, shard| ClearCache { uuid, shard, caches: caches.clone() }).await)
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Clears caches of one copy.
+    ClearCache { uuid: IndexUuid, shard: u32, caches: Caches } -> (), "Stream/ClearCache" => "Stream/Done" {
+        caches.clear(&*services.indices.serving(context, &(uuid, shard)).await?);
+        Ok(())
+    }
 }

@@ -2,11 +2,11 @@
 
 use crate::Services;
 use crate::ask::ask;
-use crate::requests::BuildAnalyzers;
 use serde_json::Value;
+use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::analysis::dictionary_probes;
 use tandem_common::settings::token_rule::TokenRule;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, blocking};
 use tandem_mapping::plugin_analyzers;
 
 /// Makes the data nodes load the dictionaries that these settings and the JSON of this mapping need under this rule.
@@ -37,6 +37,19 @@ pub fn verdict(node: &str, built: Result<()>) -> Result<()> {
         Err(error) if !error.is_retryable() => Err(Error::illegal_argument(format!("node [{node}]: {error}"))),
         // A node that does not answer is about to leave.
         _ => Ok(()),
+    }
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Builds the analyzers of these index settings, to see whether the node can.
+    BuildAnalyzers(settings: Settings) -> (), "BuildAnalyzers" => "Done" {
+        blocking::run(move || {
+            AnalyzerRegistry::new(&settings)?;
+            Ok(())
+        })
+        .await
     }
 }
 

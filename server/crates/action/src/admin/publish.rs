@@ -3,10 +3,8 @@
 use super::Acknowledged;
 use crate::Services;
 use crate::ask::ask;
-use crate::requests::AwaitApplied;
 use std::time::Duration;
-use tandem_common::env::clock;
-use tandem_common::{Context, NodeId, Result};
+use tandem_common::{Context, NodeId, Result, poll_until};
 use tandem_state::command::Command;
 use tandem_state::{ClusterState, DiskFault, resolve};
 
@@ -26,6 +24,15 @@ pub async fn await_applied(services: &Services, context: &Context, state: &Clust
     tandem_common::join_all(waits).await.into_iter().all(|is_settled| is_settled)
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Waits until the node has applied this version of the cluster state. Returns whether it has.
+    AwaitApplied(version: u64) -> bool, "Applied" => "Flag" {
+        Ok(services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.is_some())
+    }
+}
+
 async fn await_node(services: &Services, context: &Context, node: &NodeId, version: u64) -> bool {
     // Such a node serves nothing until it has caught up.
     let is_out = |state: &ClusterState| {
@@ -33,13 +40,9 @@ async fn await_node(services: &Services, context: &Context, node: &NodeId, versi
         has_stalled || !state.nodes.contains_key(node)
     };
     let has_applied = async {
-        loop {
-            match ask(services, context, node, AwaitApplied(version), context.remaining()).await {
-                Ok(has_applied) => return has_applied,
-                Err(_) if context.remaining().is_zero() => return false,
-                Err(_) => clock::sleep(RETRY_INTERVAL).await,
-            }
-        }
+        let attempt = || ask(services, context, node, AwaitApplied(version), context.remaining());
+        let is_final = |answer: &Result<bool>| answer.is_ok() || context.remaining().is_zero();
+        poll_until(RETRY_INTERVAL, Duration::MAX, attempt, is_final).await.unwrap_or(false)
     };
 
     tokio::select! {

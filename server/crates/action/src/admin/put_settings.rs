@@ -77,8 +77,10 @@ pub fn check(
     }
     resolve::refuse_read_only(&state)?;
     let lifts = lifts_blocks(&changes);
-    for index in found.iter().filter(|_| !lifts) {
-        resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
+    if !lifts {
+        for index in &found {
+            resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
+        }
     }
     if changes.iter().any(|(key, _)| key.starts_with(INDEX_ANALYSIS.prefix()) || key.starts_with(INDEX_SIMILARITY.prefix())) {
         for index in &found {
@@ -122,7 +124,8 @@ fn spell_out_removals(changes: &Settings, indices: &[Arc<IndexMetadata>]) -> Set
     let (removals, others): (Vec<_>, Vec<_>) = changes
         .iter()
         .partition(|(key, value)| **value == SettingValue::Null && scope_of(key).is_none() && (key.ends_with('*') || is_archived(key)));
-    let present = indices.iter().filter(|_| !removals.is_empty()).flat_map(|index| index.settings.iter()).map(|(key, _)| key);
+    let searched = if removals.is_empty() { &[] } else { indices };
+    let present = searched.iter().flat_map(|index| index.settings.iter()).map(|(key, _)| key);
     let removed = present.filter(|key| {
         removals.iter().any(|(wanted, _)| pattern::matches(wanted, key)) && scope_of(key) == Some(SettingScope::IndexDynamic)
     });
@@ -158,7 +161,8 @@ fn check_analysis(index: &IndexMetadata, changes: &Settings, preserve_existing: 
     let mut changed = base.clone();
     changed.apply(over);
     AnalyzerRegistry::new(&changed)?;
-    Mapping::parse(&index.mapping.to_json(), &MappingRules::from_settings(&changed)).map(drop)
+    Mapping::parse(&index.mapping.to_json(), &MappingRules::from_settings(&changed))?;
+    Ok(())
 }
 
 /// Whether the update only sets or clears one of the blocks that forbid settings updates. Such an update must bypass those blocks.

@@ -1,7 +1,7 @@
 //! `indices:admin/refresh_search_analyzers`: makes every copy read the files of its updateable analyzers again.
 
 use crate::ask::ask;
-use crate::requests::{ReloadAnalyzers, nodes_of};
+use crate::copies::nodes_of;
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeSet;
 use tandem_common::{Context, IndexUuid, NodeId, Result};
@@ -47,7 +47,9 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
                 is_whole = false;
             }
         }
-        refreshed.indices.extend(is_whole.then(|| (index.name.clone(), names)));
+        if is_whole {
+            refreshed.indices.push((index.name.clone(), names));
+        }
     }
     Ok(refreshed)
 }
@@ -58,4 +60,14 @@ async fn reload(services: &Services, context: &Context, index: &IndexUuid) -> Ve
     let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.clone()), context.remaining()));
     let responses = tandem_common::join_all(asked).await;
     nodes.into_iter().zip(responses).collect()
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Reads the files of the updateable analyzers of an index again. Returns their names.
+    ReloadAnalyzers(uuid: IndexUuid) -> BTreeSet<String>, "ReloadAnalyzers" => "Analyzers" {
+        let Some(index) = services.cluster.state().index_by_uuid(&uuid).cloned() else { return Ok(BTreeSet::new()) };
+        services.indices.reload_search_analyzers(&index).await
+    }
 }

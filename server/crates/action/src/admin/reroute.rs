@@ -2,11 +2,10 @@
 
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::HasStore;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Backoff, Context, Error, NodeId, Result, log, retry};
+use tandem_common::{Backoff, Context, Error, IndexUuid, NodeId, Result, blocking, log, retry};
 use tandem_state::command::{Command, Facts, Reroute, RerouteCommand, RerouteExplanation};
 use tandem_state::{ClusterState, DiscoveryNode, ShardRouting};
 
@@ -143,9 +142,10 @@ async fn check_data(services: &Services, context: &Context, state: &ClusterState
     let RerouteCommand::AllocateStalePrimary { index, shard, node, accept_data_loss: true } = command else { return Ok(()) };
     let Some(metadata) = state.indices.get(index).filter(|metadata| *shard < metadata.number_of_shards()) else { return Ok(()) };
     let is_meant = |known: &&DiscoveryNode| known.id.as_str() == node || known.name == *node || known.transport_address == *node;
-    let Some(found) = state.nodes.values().find(is_meant).filter(|_| !state.is_primary_started(&metadata.uuid, *shard)) else {
+    let Some(found) = state.nodes.values().find(is_meant) else { return Ok(()) };
+    if state.is_primary_started(&metadata.uuid, *shard) {
         return Ok(());
-    };
+    }
     if ask_joining(services, context, &found.id, HasStore(metadata.uuid.clone(), *shard)).await? {
         return Ok(());
     }
@@ -161,4 +161,14 @@ async fn ask_joining(services: &Services, context: &Context, node: &NodeId, requ
     let limit = STATS_TIMEOUT.min(context.remaining());
     let not_yet = || Err(Error::ShardNotReady { reason: format!("the node [{node}] has not joined the cluster yet") });
     clock::timeout(limit, asked).await.unwrap_or_else(not_yet)
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Whether the node has a store of this shard.
+    HasStore(uuid: IndexUuid, shard: u32) -> bool, "HasStore" => "Flag" {
+        let folder = services.indices.shard_folder(&(uuid, shard));
+        blocking::run(move || tandem_shard::has_store(&folder)).await
+    }
 }

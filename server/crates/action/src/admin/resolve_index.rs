@@ -90,7 +90,9 @@ pub(crate) fn in_cluster(services: &Services, context: &Context, names: &IndexNa
         if is_named(&index.name, index.is_hidden()) {
             let aliases = index.aliases.keys().cloned().collect();
             let mut attributes = vec![if index.state == IndexState::Open { "open" } else { "closed" }];
-            attributes.extend(index.is_hidden().then_some("hidden"));
+            if index.is_hidden() {
+                attributes.push("hidden");
+            }
             attributes.sort_unstable();
             let attributes = attributes.into_iter().map(str::to_owned).collect();
             let data_stream = state.data_stream_of(&index.name).map(|(name, _)| name.clone());

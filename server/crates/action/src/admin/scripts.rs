@@ -81,11 +81,13 @@ fn validate(request: &PutScriptRequest, bytes_max: usize) -> Result<()> {
 fn compile(stored: &StoredScript, context: &str) -> Result<()> {
     let script = Script { lang: Some(stored.lang.clone()), options: stored.options.clone(), ..Script::inline(&stored.source) };
     if context == TEMPLATE_CONTEXT {
-        return Template::of_script(&script, &StoredScripts::new()).map(drop);
+        Template::of_script(&script, &StoredScripts::new())?;
+        return Ok(());
     }
     let known = contexts::named(context).ok_or_else(|| Error::illegal_argument(format!("Unknown context [{context}]")))?;
     if stored.lang == mustache::LANG {
         return Err(Error::illegal_argument(format!("mustache engine does not know how to handle context [{context}]")));
     }
-    script.compile(known, &StoredScripts::new()).map(drop)
+    script.compile(known, &StoredScripts::new())?;
+    Ok(())
 }

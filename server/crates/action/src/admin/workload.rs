@@ -108,7 +108,8 @@ pub fn get(services: &Services, name: &str) -> Result<BTreeMap<String, Arc<Workl
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, name: &str) -> Result<()> {
     resolve::refuse_read_only(&services.cluster.state())?;
-    services.cluster.submit(context, Command::Workload(Box::new(WorkloadCommand::Delete { name: name.to_owned() }))).await.map(drop)
+    services.cluster.submit(context, Command::Workload(Box::new(WorkloadCommand::Delete { name: name.to_owned() }))).await?;
+    Ok(())
 }
 
 fn missing(name: &str) -> Error {

@@ -10,7 +10,6 @@ pub(crate) use dual_mode::check_settings;
 
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetCertificates;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
@@ -34,6 +33,13 @@ pub struct NodeCertificates {
 pub fn start(services: &Services) {
     dual_mode::start(services);
     rotation::start(services);
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The node's certificates.
+    GetCertificates -> NodeCertificates, "Certificate/List" => "Certificate/List" { Ok(local(&services.cluster)) }
 }
 
 /// Returns the certificates of this node.

@@ -67,7 +67,8 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
     let mut changes = Map::new();
     changes.insert(REMOTE_MODE.key_for(alias), json!(is_proxy.then_some("proxy")));
     changes.insert(REMOTE_SEEDS.key_for(alias), json!((!is_proxy).then_some(&addresses)));
-    changes.insert(REMOTE_PROXY_ADDRESS.key_for(alias), json!(addresses.first().filter(|_| is_proxy)));
+    let proxy_address = if is_proxy { addresses.first() } else { None };
+    changes.insert(REMOTE_PROXY_ADDRESS.key_for(alias), json!(proxy_address));
     changes.insert(REMOTE_SERVER_NAME.key_for(alias), json!(request.server_name));
     // Validate before the code is consumed.
     proposed(&services.cluster, &changes)?;

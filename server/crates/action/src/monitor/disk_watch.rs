@@ -1,17 +1,16 @@
 //! The cluster manager polls the disk usage of the data nodes, and updates the cluster state when a disk crosses a watermark or when the
 //! sizes that allocation goes by are outdated. Each data node also measures its own disk, for its statistics and its log.
 
-use super::node_stats;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetDiskReport;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY_ALLOW_DELETE, DISK_CHECK_INTERVAL, DISK_THRESHOLD};
 use tandem_common::units::format_bytes;
-use tandem_common::{Action, Context, NodeId, Result, Settings, feature_level, log};
+use tandem_common::{Action, Context, NodeId, Result, Settings, log};
+use tandem_state::allocation::sizes::DiskReport;
 use tandem_state::allocation::sizes;
 use tandem_state::allocation::watermarks::Watermarks;
 use tandem_state::command::{Command, UpdateDisks, UpdateIndexSettings};
@@ -53,8 +52,10 @@ async fn watch_own_disk(services: Services) {
                 let state = services.cluster.state();
                 let recorded = state.disk_usage.get(&services.cluster.local_node().id).and_then(|disk| disk.enforced_from);
                 let disk = DiskUsage { enforced_from: recorded, ..report.usage };
-                let passed = Watermarks::new(&*state).unenforced_level(&disk).filter(|_| DISK_THRESHOLD.get(&*state));
-                if let Some(level) = passed.filter(|_| passed != warned_of) {
+                let passed = if DISK_THRESHOLD.get(&*state) { Watermarks::new(&*state).unenforced_level(&disk) } else { None };
+                if passed != warned_of
+                    && let Some(level) = passed
+                {
                     log::warn!(
                         watermark = level.as_str(),
                         free = format_bytes(disk.available),
@@ -70,15 +71,16 @@ async fn watch_own_disk(services: Services) {
     }
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Measures the node's disk and its shards.
+    GetDiskReport -> DiskReport, "DiskReport" => "DiskReport" { services.indices.measure_disk().await }
+}
+
 /// Returns the disk of each data node, or `None` for one that does not respond. Records the sizes if they are outdated.
 async fn measure_disks(services: &Services, context: &Context) -> Result<Vec<(NodeId, Option<DiskUsage>)>> {
     let state = services.cluster.state();
-    if state.feature_level < feature_level::DISK_USAGE {
-        let all = node_stats::execute(services, context, "data:true").await?.into_iter();
-        let usage = |disk: node_stats::Disk| DiskUsage { total: disk.total, available: disk.available, ..DiskUsage::default() };
-        return Ok(all.map(|(node, stats)| (node.id, stats.ok().map(|stats| usage(stats.disk)))).collect());
-    }
-
     let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
     let mut asked = Vec::new();
     for node in &nodes {

@@ -3,7 +3,6 @@
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetHotThreads;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::{clock, machine};
@@ -31,11 +30,18 @@ pub async fn execute(
     tandem_common::join_all(asked).await
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Samples the node's threads for this interval.
+    GetHotThreads(interval: Duration) -> BusyThreads, "HotThreads" => "HotThreads" { watch(interval).await }
+}
+
 /// Samples the threads of this node.
 ///
 /// # Errors
 /// The node is stopping.
-pub(crate) async fn watch(interval: Duration) -> Result<BusyThreads> {
+async fn watch(interval: Duration) -> Result<BusyThreads> {
     let before = blocking::run(|| Ok(machine::threads())).await?;
     clock::sleep(interval).await;
     Ok(difference(before, blocking::run(|| Ok(machine::threads())).await?))

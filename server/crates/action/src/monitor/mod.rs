@@ -2,7 +2,9 @@
 
 pub mod allocation_explain;
 pub mod cluster_state;
+pub mod copy_stats;
 pub mod disk_watch;
+pub mod follower_levels;
 pub mod health;
 pub mod hot_threads;
 mod latencies;

@@ -8,7 +8,6 @@ use super::volume::{self, Volume};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
 use crate::read::replica_selection::ResponseStats;
-use crate::requests::{GetNodeStats, GetNodeStatsWithoutShards};
 use crate::task_manager::Usage;
 use crate::vectors::VectorStats;
 use serde::{Deserialize, Serialize};
@@ -45,7 +44,7 @@ pub struct NodeStats {
     pub memory_max: u64,
     /// The disk space of the data directory.
     pub disk: Disk,
-    /// The bytes of the node's shards there, when it last measured them. Release 0.12 does not tell.
+    /// The bytes of the node's shards there, when it last measured them.
     #[serde(default)]
     pub data_bytes: Option<u64>,
     /// See [`tandem_state::DiskUsage::enforced_from`].
@@ -67,7 +66,7 @@ pub struct NodeStats {
     pub connections_opened: u64,
     /// The number of processors for which the node's pools are sized.
     pub processors: u32,
-    /// The number that its process may use. A node of an earlier release does not send it, and uses them all.
+    /// The number that its process may use. `None` stands for all of them.
     #[serde(default)]
     pub available_processors: Option<u32>,
     /// The explicitly configured node settings, with flat keys and without secrets.
@@ -113,8 +112,7 @@ pub struct NodeStats {
     /// The use of vectors.
     #[serde(default)]
     pub vectors: VectorStats,
-    /// The sums over its shard copies, with the counters of former ones. Only [`with_shards`] asks for them, and nodes below
-    /// feature level 11 do not send them.
+    /// The sums over its shard copies, with the counters of former ones. Only [`with_shards`] asks for them.
     #[serde(default)]
     pub shards: Option<ShardStats>,
 }
@@ -185,6 +183,15 @@ pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, n
     tandem_common::join_all(asked).await
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The node statistics.
+    GetNodeStats -> NodeStats, "NodeFigures" => "NodeFigures" { local_stats(services).await }
+    /// The same without the sums over its shard copies.
+    GetNodeStatsWithoutShards -> NodeStats, "NodeFiguresWithoutShards" => "NodeFigures" { local_stats_without_shards(services).await }
+}
+
 /// Returns the statistics of this node.
 ///
 /// # Errors
@@ -197,7 +204,7 @@ pub async fn local_stats(services: &Services) -> Result<NodeStats> {
 
 /// As [`local_stats`], without the sums over the shard copies.
 #[tandem_common::boxed]
-pub(crate) async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
+async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
     let path = data_path(services);
     let machine = services.machine.clone();
     let (stats, disk, volume, os_version) = blocking::run(move || {

@@ -2,7 +2,6 @@
 
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetPendingChanges;
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
 use tandem_security::access;
@@ -22,4 +21,11 @@ pub async fn execute(services: &Services, context: &Context) -> Result<Vec<Pendi
     // Keep only the first word of each source, because the rest may name indices that the user may not see.
     let kind = |change: &PendingChange| change.source.split([' ', '[']).next().unwrap_or_default().to_owned();
     Ok(changes.into_iter().map(|change| PendingChange { source: kind(&change), ..change }).collect())
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The cluster state changes queued on the node, in their order.
+    GetPendingChanges -> Vec<PendingChange>, "PendingChanges" => "PendingChanges" { Ok(services.cluster.pending_changes()) }
 }

@@ -3,7 +3,7 @@
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::{GetRecoveries, nodes_of};
+use crate::copies::nodes_of;
 use crate::snapshots::origin_of;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -112,7 +112,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
             let primary = copies.iter().find(|copy| copy.primary).and_then(|copy| copy.node.as_ref());
             for copy in copies {
                 let Some(target) = nodes.iter().find(|node| copy.node.as_ref() == Some(&node.id)) else { continue };
-                let from = nodes.iter().find(|node| primary == Some(&node.id)).filter(|_| !copy.primary);
+                let from = if copy.primary { None } else { nodes.iter().find(|node| primary == Some(&node.id)) };
                 let progress = numbers.get(&(target.id.clone(), (index.uuid.clone(), shard))).copied();
                 let of_primary = copy.primary || copy.source_in(copies).is_some_and(|source| source.primary);
                 let (source, numbers) = source_of(services, &index, copy, progress.unwrap_or_default());
@@ -241,5 +241,14 @@ fn health_of(copies: &[ShardRouting]) -> Health {
             }
         }
         _ => Health::Red,
+    }
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The recovery progress of the copies of these indices.
+    GetRecoveries(uuids: Vec<IndexUuid>) -> Vec<(ShardKey, RecoveryCounters)>, "Recoveries" => "Recoveries" {
+        Ok(services.indices.recoveries(&uuids))
     }
 }

@@ -1,8 +1,9 @@
 //! `indices:monitor/segments`: the segments of each shard copy.
 
 use crate::ask::ask;
-use crate::requests::{GetSegments, nodes_of};
+use crate::copies::nodes_of;
 use crate::{Services, ShardsHeader};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tandem_common::{Context, IndexUuid, NodeId, Result};
 use tandem_indices::ShardKey;
@@ -54,4 +55,28 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         }
     }
     Ok((header, all))
+}
+
+/// The segments of one copy.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct CopySegments {
+    /// The index UUID.
+    pub uuid: IndexUuid,
+    /// The shard number.
+    pub shard: u32,
+    /// The segments, sorted by number.
+    pub segments: Vec<SegmentStats>,
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The segments of the copies of these indices.
+    GetSegments(uuids: Vec<IndexUuid>) -> Vec<CopySegments>, "Segments" => "Segments" {
+        let mut found = Vec::new();
+        for ((uuid, shard), copy) in services.indices.open_copies(&uuids) {
+            found.push(CopySegments { uuid, shard, segments: copy.segments().await? });
+        }
+        Ok(found)
+    }
 }

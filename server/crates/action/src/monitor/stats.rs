@@ -1,7 +1,7 @@
 //! `indices:monitor/stats`: index and shard statistics.
 
 use super::health;
-use crate::requests::{CopyStats, copy_stats};
+use crate::monitor::copy_stats::{CopyStats, copy_stats};
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeMap;
 use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};

@@ -4,7 +4,6 @@ use super::node_stats::data_path;
 use super::stats::IndexStats;
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetStores;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Context, IndexUuid, NodeId, Result, blocking};
@@ -40,8 +39,15 @@ pub async fn describe(services: &Services, context: &Context, indices: &mut [Ind
     }
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The stores of the copies of these indices.
+    GetStores(uuids: Vec<IndexUuid>) -> Vec<(ShardKey, Store)>, "Stores" => "Stores" { local(services, &uuids).await }
+}
+
 /// The stores of this node's open copies of these indices.
-pub(crate) async fn local(services: &Services, uuids: &[IndexUuid]) -> Result<Vec<(ShardKey, Store)>> {
+async fn local(services: &Services, uuids: &[IndexUuid]) -> Result<Vec<(ShardKey, Store)>> {
     let keys: Vec<ShardKey> = services.indices.open_copies(uuids).into_iter().map(|(key, _)| key).collect();
     let (indices, data_path) = (services.indices.clone(), data_path(services));
     let read = move |key| {

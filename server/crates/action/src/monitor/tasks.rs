@@ -6,7 +6,6 @@
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::{GetTask, ListTasks};
 use crate::task_manager::{BY_USER, CLUSTER};
 pub use crate::task_manager::{Finished, Task, TaskFilter, TaskInfo};
 use serde::{Deserialize, Serialize};
@@ -130,11 +129,20 @@ pub(crate) fn as_seen(services: &Services, context: &Context, task: TaskInfo) ->
     if may_see(services, context, &task) { task } else { TaskInfo { description: String::new(), ..task } }
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Lists or cancels the node's tasks.
+    ListTasks(request: NodeTasksRequest) -> Vec<TaskInfo>, "Tasks" => "Tasks" { handle_local(services, request).await }
+    /// Gets one running or completed task, optionally waiting this long for it to complete.
+    GetTask(id: u64, wait: Option<Duration>) -> Task, "Task" => "Task" { find(services, id, wait).await }
+}
+
 /// Lists or cancels the matching tasks of this node.
 ///
 /// # Errors
 /// A task to cancel by id is missing or not cancellable; a list request times out waiting for completion.
-pub(crate) async fn handle_local(services: &Services, order: NodeTasksRequest) -> Result<Vec<TaskInfo>> {
+async fn handle_local(services: &Services, order: NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let manager = &services.task_manager;
     let local = &services.cluster.local_node().id;
     let mut tasks = manager.list(&order.filter);
@@ -184,7 +192,7 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
 ///
 /// # Errors
 /// The wait times out; `resource_not_found_exception` if the task is unknown.
-pub(crate) async fn find(services: &Services, id: u64, wait: Option<Duration>) -> Result<Task> {
+async fn find(services: &Services, id: u64, wait: Option<Duration>) -> Result<Task> {
     let name = format!("{}:{id}", services.cluster.local_node().id);
     if let Some(wait) = wait
         && !services.task_manager.wait(&[id], clock::now() + wait).await

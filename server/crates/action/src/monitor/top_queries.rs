@@ -6,7 +6,6 @@ use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
 use crate::read::search::{SearchRequest, SearchResponse, SearchType};
-use crate::requests::GetTopQueries;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -16,7 +15,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::env::{clock, rng, simulation};
 use tandem_common::settings::catalogue::{TOP_QUERIES_ENABLED, TOP_QUERIES_SIZE, TOP_QUERIES_WINDOW};
-use tandem_common::{Context, Result, Subject, budget, feature_level};
+use tandem_common::{Context, Result, Subject, budget};
 use tandem_query::SearchSource;
 
 const SOURCE_BYTES_MAX: usize = 8 << 10;
@@ -233,10 +232,19 @@ fn apply_settings(services: &Services) {
 /// A node with its queries, or the error from fetching them.
 pub type NodeQueries = (NodeDescription, Result<Vec<Arc<TopQuery>>>);
 
-/// Returns the queries of the nodes that match `node_filter`. Nodes of earlier releases are left out.
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The node's slowest searches.
+    GetTopQueries(filter: TopQueriesFilter) -> Vec<Arc<TopQuery>>, "TopQueries" => "TopQueries" {
+        Ok(services.top_queries.find(&filter, clock::wall_millis()))
+    }
+}
+
+/// Returns the queries of the nodes that match `node_filter`.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, node_filter: &str, filter: &TopQueriesFilter) -> Vec<NodeQueries> {
-    let nodes = nodes::pick_from_level(&services.cluster, node_filter, feature_level::HISTORY_AND_TOP_QUERIES);
+    let nodes = nodes::pick(&services.cluster, node_filter);
     let mut asked = Vec::new();
     for node in &nodes {
         asked.push(ask(services, context, &node.id, GetTopQueries(filter.clone()), STATS_TIMEOUT));

@@ -55,7 +55,8 @@ pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) ->
 }
 
 async fn commit(services: &Services, context: &Context, command: ChannelCommand) -> Result<()> {
-    publish(services, context, Command::Channel(Box::new(command))).await.map(drop)
+    publish(services, context, Command::Channel(Box::new(command))).await?;
+    Ok(())
 }
 
 /// Returns a channel.

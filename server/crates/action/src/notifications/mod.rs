@@ -52,7 +52,10 @@ impl Recipient {
             Self::Channel(id) => channels::webhook_of(&services.cluster, id)?,
             Self::Destination(webhook) => Some(Webhook::clone(webhook)),
         };
-        let Some(webhook) = webhook.filter(|_| !services.cluster.state().keeps_off(Switch::Notifications)) else { return Ok(None) };
+        let Some(webhook) = webhook else { return Ok(None) };
+        if services.cluster.state().keeps_off(Switch::Notifications) {
+            return Ok(None);
+        }
         webhook.send(services, message).await.map(Some)
     }
 
@@ -66,7 +69,8 @@ impl Recipient {
         services.tasks.spawn("notification", async move {
             let (_permit, mut pauses) = (permit, RETRY_PAUSES.into_iter());
             while let Err(error) = Box::pin(self.send(&own, &context, &message)).await {
-                let Some(pause) = pauses.next().filter(|_| !error.class().is_refusal()) else {
+                let pause = if error.class().is_refusal() { None } else { pauses.next() };
+                let Some(pause) = pause else {
                     log::warn!(recipient = ?self, %error, "a notification was not delivered");
                     return;
                 };

@@ -26,5 +26,8 @@ pub(crate) async fn destination(services: &Services, destination: &Value) -> Res
 async fn check(services: &Services, webhook: &Webhook) -> Result<()> {
     webhook.allowed_url(&services.settings)?;
     // The authorities of the operating system are always there, and take long to read.
-    if WEBHOOK_AUTHORITIES.get(&services.settings).is_empty() { Ok(()) } else { client(services).await.map(drop) }
+    if !WEBHOOK_AUTHORITIES.get(&services.settings).is_empty() {
+        client(services).await?;
+    }
+    Ok(())
 }

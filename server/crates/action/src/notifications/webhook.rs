@@ -176,9 +176,10 @@ fn web_url(text: &str) -> Option<Url> {
 /// Builds the URL of a `custom_webhook` that names its parts. No part can reach into another.
 fn assembled(host: &str, definition: &Value) -> Result<Option<Url>> {
     let scheme = text(definition, "scheme")?.unwrap_or("https");
-    let Some(mut url) = web_url(&format!("{scheme}://{host}")).filter(|_| !host.contains(['/', '\\', '?', '#', '@'])) else {
+    if host.contains(['/', '\\', '?', '#', '@']) {
         return Ok(None);
-    };
+    }
+    let Some(mut url) = web_url(&format!("{scheme}://{host}")) else { return Ok(None) };
     // OpenSearch writes -1 for no port.
     if let Some(port) = definition["port"].as_u64()
         && u16::try_from(port).ok().is_none_or(|port| url.set_port(Some(port)).is_err())

@@ -8,7 +8,6 @@ use super::phases::ShardRequestParams;
 use super::shards::{self, Target};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::CanMatch;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,7 +61,11 @@ fn by_node(asking: &ShardRequestParams<'_>, source: &SearchSource, targets: &[Ta
     let needs_every_shard = source.profile || source.reports_checkpoint || source.awaited.is_some() || !source.derived.is_empty();
     // The shards of one index have about the same dates.
     let is_one_index = asking.is_one_index;
-    let Some(query) = source.query.as_ref().filter(|_| asking.pre_filter && !needs_every_shard && !is_one_index) else { return by_node };
+    if !asking.pre_filter || needs_every_shard || is_one_index {
+        return by_node;
+    }
+    let Some(query) = &source.query else { return by_node };
+
     let (ranges, state) = (query.required_ranges(), asking.services.cluster.state());
     for (position, target) in targets.iter().enumerate().filter(|(_, target)| ranges.has_date(&target.index.mapping)) {
         if let Some(node) = copies::nearest(asking.services, &state, (&target.index, target.shard), asking.preference) {
@@ -72,8 +75,17 @@ fn by_node(asking: &ShardRequestParams<'_>, source: &SearchSource, targets: &[Ta
     by_node
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Whether each of these copies has dates that a search can match.
+    CanMatch(source: Arc<SearchSource>, now_millis: i64, keys: Vec<ShardKey>) -> Vec<bool>, "CanMatch" => "CanMatch" {
+        answer(services, source, now_millis, &keys).await
+    }
+}
+
 /// Returns whether each of these copies can match. One that is not active on this node, or is slow to refresh, can.
-pub(crate) async fn answer(services: &Services, source: Arc<SearchSource>, now_millis: i64, keys: &[ShardKey]) -> Result<Vec<bool>> {
+async fn answer(services: &Services, source: Arc<SearchSource>, now_millis: i64, keys: &[ShardKey]) -> Result<Vec<bool>> {
     let state = services.cluster.state();
     let refreshed = keys.iter().map(async |key| {
         let (shard, ..) = services.indices.active(key)?;

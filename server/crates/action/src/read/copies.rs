@@ -167,8 +167,11 @@ pub(super) fn nearest(
     preference: &Preference,
 ) -> Option<NodeId> {
     let preference = if *preference == Preference::Any { &Preference::Local { only: false } } else { preference };
+    if is_part(state, index) {
+        return None;
+    }
     let found = ordered(state, &index.uuid, shard, &services.cluster.local_node().id, preference, 0);
-    found.into_iter().next().filter(|_| !is_part(state, index)).map(|copy| copy.node)
+    found.into_iter().next().map(|copy| copy.node)
 }
 
 /// Iterates over the copies of a shard until one serves a read. If all fail and the last one was missing from its node, the shard may have

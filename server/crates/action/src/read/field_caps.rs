@@ -195,8 +195,12 @@ impl FieldCapsResponse {
 impl MergedCapability {
     fn add(&mut self, index: &Arc<str>, capability: FieldCapability) {
         self.indices.push(Arc::clone(index));
-        self.non_searchable.extend((!capability.searchable).then(|| Arc::clone(index)));
-        self.non_aggregatable.extend((!capability.aggregatable).then(|| Arc::clone(index)));
+        if !capability.searchable {
+            self.non_searchable.push(Arc::clone(index));
+        }
+        if !capability.aggregatable {
+            self.non_aggregatable.push(Arc::clone(index));
+        }
         for (key, value) in capability.meta {
             self.meta.entry(key).or_default().insert(value);
         }

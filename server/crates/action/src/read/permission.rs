@@ -62,5 +62,5 @@ pub(super) fn to_wire(restriction: Option<&Arc<Restriction>>) -> Result<Bytes> {
 }
 
 pub(super) fn from_wire(bytes: &Bytes) -> Result<Option<Arc<Restriction>>> {
-    if bytes.is_empty() { Ok(None) } else { crate::write::wire::decode(bytes).map(Some) }
+    if bytes.is_empty() { Ok(None) } else { crate::decode::decode(bytes).map(Some) }
 }

@@ -7,7 +7,7 @@ use super::permission;
 use super::shards::{self, Target};
 use crate::Services;
 use crate::monitor::slow_log;
-use crate::write::wire::decode;
+use crate::decode::decode;
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::ShardCalls;

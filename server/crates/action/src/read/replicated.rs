@@ -6,13 +6,12 @@
 use super::copies::{CopyIterator, Preference};
 use crate::Services;
 use crate::ask::ask;
-use crate::requests::AwaitReplicated;
 use crate::write::followers::FollowerWait;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::READ_CONSISTENCY;
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo};
 use tandem_indices::ShardKey;
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -52,7 +51,8 @@ impl Unconfirmed {
             let primary_term = now.ok_or_else(|| Error::IndexNotFound { index: index.name.clone() })?.primary_term;
             asked.push(ask_primary(services, context, index, *shard, primary_term, shown));
         }
-        futures::future::try_join_all(asked).await.map(drop)
+        futures::future::try_join_all(asked).await?;
+        Ok(())
     }
 }
 
@@ -78,9 +78,20 @@ async fn ask_primary(
     }
 }
 
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Waits until followers have confirmed the given operation, or the whole translog if none is given. The primary must have at least
+    /// this term.
+    AwaitReplicated(uuid: IndexUuid, shard: u32, primary_term: PrimaryTerm, shown: Option<SeqNo>) -> (), "Replicated" => "Done" {
+        answer(services, context, &(uuid, shard), primary_term, shown).await?;
+        Ok(())
+    }
+}
+
 /// Runs on the primary's node. Waits until `shown` is confirmed or, without it, the end of the translog.
 #[tandem_common::boxed]
-pub(crate) async fn answer(
+async fn answer(
     services: &Services,
     context: &Context,
     key: &ShardKey,

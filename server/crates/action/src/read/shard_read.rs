@@ -4,7 +4,7 @@ use super::copies::{self, Preference};
 use super::permission;
 use crate::Services;
 use crate::ask::{Request, Rpc, ask};
-use crate::write::wire::decode;
+use crate::decode::decode;
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

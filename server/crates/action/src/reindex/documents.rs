@@ -88,7 +88,7 @@ fn plain_write(operation: &Operation, found: &Found) -> Result<DocumentWrite> {
         }
         Operation::Reindex(to) => {
             let source = source_of(found)?;
-            let version = found.version.filter(|_| to.version_type != VersionType::Internal);
+            let version = if to.version_type == VersionType::Internal { None } else { found.version };
             DocumentWrite {
                 index: to.index.clone().unwrap_or_default(),
                 action: if to.creates { DocumentAction::Create { source } } else { DocumentAction::Index { source } },

@@ -31,7 +31,7 @@ use super::ask::{STATS_TIMEOUT, ask};
 use super::monitor::nodes;
 use super::monitor::tasks::{self, NodeTasks, TaskId};
 use super::task_manager::TaskGuard;
-use crate::requests::Rethrottle;
+use crate::monitor::tasks::TaskInfo;
 use crate::write::failures::FailureLimit;
 use progress::SliceProgress;
 use recorder::Recorder;
@@ -191,4 +191,13 @@ pub async fn rethrottle(services: &Services, context: &Context, task: &TaskId, r
     let missing = || Error::ResourceNotFound { reason: format!("task [{}:{}] is missing", task.node, task.id) };
     let tasks = found.and_then(|found| Ok(vec![tasks::as_seen(services, context, found.ok_or_else(missing)?)]));
     NodeTasks { node: Ok(node), tasks }
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Sets the documents per second of a task. Returns the task, if it is running and can be throttled.
+    Rethrottle(id: u64, rate: Option<f64>) -> Option<TaskInfo>, "Reindex/Rethrottle" => "Reindex/Rethrottled" {
+        Ok(services.task_manager.rethrottle(id, rate))
+    }
 }

@@ -88,7 +88,10 @@ impl Status {
 
     fn fields_of(&self, slice_id: Option<u32>, counts: &Counts, sharers: usize) -> Map<String, Value> {
         let millis = |time: Duration| Value::from(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let rate = self.requests_per_second.filter(|_| self.cancelled.is_none()).map_or(-1.0, |rate| rate / sharers as f64);
+        let rate = match self.requests_per_second {
+            Some(rate) if self.cancelled.is_none() => rate / sharers as f64,
+            _ => -1.0,
+        };
         let fields: [(&str, Value); 13] = [
             ("slice_id", slice_id.into()),
             ("total", counts.total.into()),

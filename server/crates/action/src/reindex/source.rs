@@ -105,14 +105,14 @@ impl Source {
     /// Frees the scroll. If that fails, the scroll expires.
     #[tandem_common::boxed]
     pub(super) async fn close(self, services: &Services, context: &Context) {
-        let outcome = match self {
+        let failure = match self {
             Source::Local { scroll_id: Some(id), .. } => {
-                scroll::clear(services, &step(context, "indices:data/read/scroll/clear"), vec![id]).await.map(drop)
+                scroll::clear(services, &step(context, "indices:data/read/scroll/clear"), vec![id]).await.err()
             }
-            Source::Local { scroll_id: None, .. } => Ok(()),
-            Source::Remote(remote) => remote.close().await,
+            Source::Local { scroll_id: None, .. } => None,
+            Source::Remote(remote) => remote.close().await.err(),
         };
-        if let Err(error) = outcome {
+        if let Some(error) = failure {
             log::debug!(%error, "the scroll of a task was not freed");
         }
     }

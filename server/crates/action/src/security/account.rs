@@ -15,7 +15,10 @@ use tandem_state::security::{Flags, SecurityDocument};
 
 /// Returns the flags of the internal user of this name, if there is one.
 pub fn internal_flags(services: &Services, user: &User) -> Option<Flags> {
-    let document = document(services).ok().filter(|_| user.kind == UserKind::Mapped)?;
+    if user.kind != UserKind::Mapped {
+        return None;
+    }
+    let document = document(services).ok()?;
     document.users.get(&user.name).map(|user| user.flags.clone())
 }
 

@@ -8,7 +8,6 @@ use super::shape::{self, Fields};
 use super::{Refusal, Reply, document, tenancy};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetForeignIssuers;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::Arc;
@@ -266,6 +265,15 @@ fn restore_secrets(value: &mut Value, stored: &Value) -> Result<(), Refusal> {
         }
     }
     Ok(())
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The issuers of tokens that the node has seen and their domains do not expect. From feature level 14 on.
+    GetForeignIssuers -> ForeignIssuers, "Security/ForeignIssuers" => "Security/ForeignIssuers" {
+        Ok(services.authenticator.foreign_issuers(&services.cluster.state()))
+    }
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use super::caller::{ADMIN_PERMISSIONS, CONFIG_UPDATE, Caller, expand};
 use super::{Refusal, lockout, not_initialized, users};
 use crate::Services;
+use crate::admin::publish::AwaitApplied;
 use crate::ask::ask;
-use crate::requests::AwaitApplied;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

@@ -27,7 +27,6 @@ pub use users::LiveTokens;
 
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};
-use crate::requests::FlushCredentials;
 use serde_json::Value;
 use std::fmt;
 use std::sync::Arc;
@@ -134,4 +133,14 @@ fn document(services: &Services) -> Result<Arc<SecurityDocument>, Refusal> {
 
 fn not_initialized() -> Refusal {
     Refusal::Status(500, "Security index not initialized".into())
+}
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Clears the cached credentials of one user, or of all.
+    FlushCredentials(user: Option<String>) -> (), "Security/FlushCache" => "Security/Done" {
+        services.authenticator.flush(user.as_deref());
+        Ok(())
+    }
 }

@@ -83,7 +83,12 @@ pub async fn patch(
 
 /// Requires that an entry exists, and that the caller may change it.
 pub(super) fn require_changeable(services: &Services, context: &Context, kind: Kind, name: &str) -> Result<(), Refusal> {
-    View::of(services, context, kind)?.changeable(&*document(services)?, kind, name)?.map(drop).ok_or_else(|| kind.not_found(name))
+    let view = View::of(services, context, kind)?;
+    let document = document(services)?;
+    if view.changeable(&document, kind, name)?.is_none() {
+        return Err(kind.not_found(name));
+    }
+    Ok(())
 }
 
 /// Returns the reply to a patch.

@@ -73,7 +73,8 @@ fn check_default(document: &SecurityDocument) -> Result<(), Refusal> {
 /// that an upgraded cluster is not switched by a tool that sends the same file again. Returns a note if the value is not in effect.
 pub(super) fn carry_over(old: &Value, new: &mut Value) -> Option<String> {
     let (old, written) = (Tenancy::of(old), Tenancy::of(new).written());
-    if written.filter(|_| written != old.written()).unwrap_or_else(|| old.is_on()) {
+    let changed = if written == old.written() { None } else { written };
+    if changed.unwrap_or_else(|| old.is_on()) {
         tenancy::switch_on(new);
         return None;
     }

@@ -87,7 +87,9 @@ fn contents_of(document: &SecurityDocument) -> Contents {
         let mut entries = Map::new();
         for name in kind.stored_names(document) {
             let Some(mut entry) = kind.get(document, &name) else { continue };
-            if let Some(user) = document.users.get(&name).filter(|_| kind == Kind::Users) {
+            if kind == Kind::Users
+                && let Some(user) = document.users.get(&name)
+            {
                 entry["hash"] = json!(user.hash);
             }
             // OpenSearch reads these files too.

@@ -100,7 +100,8 @@ pub async fn start_for_index(services: &Services, context: &Context, repository:
         metadata: None,
         wait_for_completion: false,
     };
-    execute(services, context, request).await.map(drop)
+    execute(services, context, request).await?;
+    Ok(())
 }
 
 /// Clones some indices of the snapshot `source` into the snapshot `target`, and waits for completion. No shard files are copied.
@@ -145,7 +146,8 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
         key: None,
     };
     begin(services, context, &repository, running).await?;
-    finished(services, context, &repository, name, &header).await.map(drop)
+    finished(services, context, &repository, name, &header).await?;
+    Ok(())
 }
 
 pub(super) fn check_metadata(metadata: Option<&Value>) -> Result<()> {

@@ -6,9 +6,9 @@
 use super::jobs::{commit, context};
 use super::{encryption, with_time};
 use crate::Services;
+use crate::admin::publish::AwaitApplied;
 use crate::ask::ask;
 use crate::notifications::events::Event;
-use crate::requests::AwaitApplied;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -114,5 +114,6 @@ pub(super) fn context() -> Context {
 
 /// Commits a command of a job.
 pub(super) async fn commit(services: &Services, command: SnapshotCommand) -> Result<()> {
-    submit(services, &context(), command).await.map(drop)
+    submit(services, &context(), command).await?;
+    Ok(())
 }

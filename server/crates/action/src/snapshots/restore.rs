@@ -272,7 +272,8 @@ impl<'a> Plan<'a> {
             Mapping::parse(&record.mapping.to_json(), &MappingRules::from_settings(&settings))?;
         }
         let mut aliases = BTreeMap::new();
-        for (alias, mut metadata) in record.aliases.into_iter().filter(|_| self.request.include_aliases) {
+        let included = if self.request.include_aliases { record.aliases } else { BTreeMap::new() };
+        for (alias, mut metadata) in included {
             let alias = self.aliases.apply(&alias)?;
             index_names::validate_alias(&alias)?;
             if self.request.strips_write_index {

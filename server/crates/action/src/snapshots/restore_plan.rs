@@ -88,10 +88,12 @@ impl Selected {
 
     /// Returns the name under which the index is restored.
     pub fn renamed(&self, renaming: &Renaming) -> Result<String> {
-        match split_backing_name(&self.name).filter(|_| self.by_stream) {
-            Some((stream, generation)) => Ok(backing_index_name(&renaming.apply(stream)?, generation)),
-            None => renaming.apply(&self.name),
+        if self.by_stream
+            && let Some((stream, generation)) = split_backing_name(&self.name)
+        {
+            return Ok(backing_index_name(&renaming.apply(stream)?, generation));
         }
+        renaming.apply(&self.name)
     }
 }
 

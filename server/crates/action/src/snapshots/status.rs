@@ -92,8 +92,10 @@ pub async fn execute(services: &Services, context: &Context, request: StatusRequ
     }
     let state = services.cluster.read_index(context).await?;
     let mut chosen = choose(services, &state, &request).await?;
-    for (repository, info) in chosen.iter_mut().filter(|_| !request.indices.is_empty()) {
-        keep_indices(repository, info, &request)?;
+    if !request.indices.is_empty() {
+        for (repository, info) in &mut chosen {
+            keep_indices(repository, info, &request)?;
+        }
     }
     let any_runs = chosen.iter().any(|(_, info)| info.state == SnapshotState::InProgress);
     let copies = if any_runs { copies(services, context, &state).await } else { Copies::new() };
@@ -126,7 +128,8 @@ async fn choose(services: &Services, state: &ClusterState, request: &StatusReque
         running.push((snapshot.repository.clone(), SnapshotInfo::running(snapshot)));
     }
     running.sort_by_key(|(_, info)| info.header.start_millis);
-    let Some(repository) = repository.filter(|_| !request.snapshots.is_empty()) else {
+    let repository = if request.snapshots.is_empty() { None } else { repository };
+    let Some(repository) = repository else {
         running.retain(|(_, info)| request.snapshots.is_empty() || request.snapshots.contains(&info.header.name));
         return Ok(running);
     };

@@ -1,9 +1,9 @@
 //! `indices:monitor/data_stream/stats`: the size and the latest timestamp of data streams.
 
 use super::data_streams;
+use crate::monitor::copy_stats::copy_stats;
 use crate::monitor::stats;
 use crate::read::search::{self, SearchRequest};
-use crate::requests::copy_stats;
 use crate::{Services, ShardsHeader};
 use serde_json::json;
 use tandem_common::{Context, Result, Subject, log};

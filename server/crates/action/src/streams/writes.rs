@@ -14,16 +14,17 @@ use tandem_state::{ClusterState, index_names};
 #[tandem_common::boxed]
 pub async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
     let state = services.cluster.state();
-    let created = if state.templates.for_stream(state.name_for_templates(name)).is_ok() {
-        data_streams::create_permitted(services, context, name).await.map(drop)
+    let failure = if state.templates.for_stream(state.name_for_templates(name)).is_ok() {
+        data_streams::create_permitted(services, context, name).await.err()
     } else {
         let request = CreateIndexRequest { index: name.to_owned(), ..CreateIndexRequest::default() };
-        create_index::execute(services, context, request).await.map(drop)
+        create_index::execute(services, context, request).await.err()
     };
-    match created {
-        Err(Error::ResourceAlreadyExists { index, .. }) if index == name => {}
-        Err(Error::AlreadyExists { .. }) => {}
-        other => return other,
+    match failure {
+        None => return Ok(()),
+        Some(Error::ResourceAlreadyExists { index, .. }) if index == name => {}
+        Some(Error::AlreadyExists { .. }) => {}
+        Some(error) => return Err(error),
     }
     // The error may arrive before this node has applied the other request's change.
     services.cluster.wait_for(context, |state| index_names::exists(state, name).then_some(())).await;

@@ -121,7 +121,11 @@ impl<'a> IndexTrials<'a> {
 
     fn build_analyzers(&mut self, settings: &Settings) -> Result<()> {
         let known = self.analyzers.entry(part_of(settings, &[INDEX_ANALYSIS.prefix()]));
-        known.or_insert_with(|| AnalyzerRegistry::new(settings).map(drop)).clone()
+        let build = || {
+            AnalyzerRegistry::new(settings)?;
+            Ok(())
+        };
+        known.or_insert_with(build).clone()
     }
 
     fn place(&mut self, index: CreateIndex) -> Result<()> {

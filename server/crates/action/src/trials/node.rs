@@ -121,7 +121,11 @@ async fn reach(services: &Services, context: &Context, state: &ClusterState, tri
                 return Err(missing(name));
             }
             let path = services.authenticator.folder().join(name);
-            outside::read_files(name, move || fs::read(&path).map(drop).map_err(Error::from)).await
+            let read = move || {
+                fs::read(&path)?;
+                Ok(())
+            };
+            outside::read_files(name, read).await
         }
         Kind::SignInKeys => services.authenticator.require_keys(state, name).await,
         Kind::Connection => {

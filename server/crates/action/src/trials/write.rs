@@ -39,5 +39,6 @@ pub(super) fn run(services: &Services, state: &ClusterState, name: &str, id: &mu
         run_pipelines(&services.ingest, state, &pipelines, &metadata, &found.source)?
     };
     let Some(source) = source else { return Ok(()) };
-    index.mapping.parse_document_within(id, &source, ParseMode::Strict, DocumentLimits::from_settings(&index.settings)).map(drop)
+    index.mapping.parse_document_within(id, &source, ParseMode::Strict, DocumentLimits::from_settings(&index.settings))?;
+    Ok(())
 }

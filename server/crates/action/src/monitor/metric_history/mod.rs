@@ -13,7 +13,6 @@ use super::latencies::Latencies;
 use super::nodes::{self, NodeDescription};
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetMetricHistory;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +20,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::env::{clock, simulation};
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Result};
 use tandem_security::access;
 use tokio::sync::Notify;
 
@@ -116,11 +115,20 @@ pub fn start(services: &Services, data: &Path, lag: LagReader) {
     services.tasks.spawn("history-samples", samples::record(services.clone(), data.to_owned(), lag));
 }
 
-/// Returns the history of each node between two times in epoch milliseconds. Nodes of earlier releases are left out, and so are the names
-/// of indices on which the caller has no permission.
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// The node's figures and events between two times.
+    GetMetricHistory(from: i64, to: i64) -> NodeHistory, "MetricHistory" => "MetricHistory" {
+        Ok(services.metric_history.between(from, to))
+    }
+}
+
+/// Returns the history of each node between two times in epoch milliseconds. The names of indices on which the caller has
+/// no permission are left out.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, from: i64, to: i64) -> Vec<(NodeDescription, Result<NodeHistory>)> {
-    let nodes = nodes::pick_from_level(&services.cluster, "", feature_level::HISTORY_AND_TOP_QUERIES);
+    let nodes = nodes::pick(&services.cluster, "");
     let mut asked = Vec::new();
     for node in &nodes {
         asked.push(ask(services, context, &node.id, GetMetricHistory(from, to), STATS_TIMEOUT));

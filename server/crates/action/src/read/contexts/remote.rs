@@ -13,7 +13,7 @@ use crate::ask::ask;
 use crate::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
 use crate::read::permission;
 use crate::trials::remote_search;
-use crate::write::wire::decode;
+use crate::decode::decode;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

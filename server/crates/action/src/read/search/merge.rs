@@ -146,7 +146,11 @@ impl Merge<'_> {
     }
 
     fn aggregate(&self, results: &mut [QueryResult], response: &mut SearchResponse) -> Result<()> {
-        let Some(aggregations) = self.source.aggregations.as_ref().filter(|_| !results.is_empty()) else { return Ok(()) };
+        let Some(aggregations) = &self.source.aggregations else { return Ok(()) };
+        if results.is_empty() {
+            return Ok(());
+        }
+
         let partials = aggregations.merge(results.iter_mut().filter_map(|result| result.aggregations.take()))?;
         let (responses, held) = aggregations.reduce(partials, self.services.aggregation_limits(), &self.source.resolved.scripts)?;
         (response.aggregations, response.held) = (Some(responses), held);

@@ -182,7 +182,8 @@ impl RemoteScroll {
         let request = self.client.request(Method::DELETE, &["_search", "scroll"], None);
         let is_old = self.dialect == Some(Dialect::Elasticsearch1);
         let request = if is_old { request.body(id.clone()) } else { with_json(request, &json!({"scroll_id": [id]})) };
-        clock::timeout(CLOSE_WAIT, self.client.send(request, None)).await.transpose().map(drop)
+        clock::timeout(CLOSE_WAIT, self.client.send(request, None)).await.transpose()?;
+        Ok(())
     }
 }
 

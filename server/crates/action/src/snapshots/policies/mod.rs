@@ -103,7 +103,8 @@ pub async fn delete(services: &Services, context: &Context, name: &str) -> Resul
 }
 
 async fn change(services: &Services, context: &Context, name: &str, command: PolicyCommand) -> Result<()> {
-    publish(services, context, Command::Snapshot(Box::new(SnapshotCommand::Policy(name.to_owned(), command)))).await.map(drop)
+    publish(services, context, Command::Snapshot(Box::new(SnapshotCommand::Policy(name.to_owned(), command)))).await?;
+    Ok(())
 }
 
 /// Returns when a workflow of a policy is next due, in epoch milliseconds; `None` if the policy lacks it. A time that was missed, as while
@@ -116,10 +117,12 @@ pub fn next_time(state: &ClusterState, name: &str, workflow: Workflow) -> Option
 
 /// Returns the workflows that the cluster manager waits for or runs, each with the name and the sequence number of its policy.
 pub(super) fn active(state: &ClusterState) -> Vec<(String, u64, Workflow)> {
+    if state.followed_standby_group().is_some() || state.keeps_off(Switch::Policies) {
+        return Vec::new();
+    }
+
     let mut active = Vec::new();
-    for (name, policy) in
-        state.snapshots.policies.iter().filter(|_| state.followed_standby_group().is_none() && !state.keeps_off(Switch::Policies))
-    {
+    for (name, policy) in &state.snapshots.policies {
         for (workflow, key) in [(Workflow::Creation, "creation"), (Workflow::Deletion, "deletion")] {
             let is_open = state.snapshots.execution(name, workflow).is_some_and(|latest| latest.end_millis.is_none());
             if is_open || (policy.enabled_millis.is_some() && policy.definition.get(key).is_some()) {

@@ -26,7 +26,9 @@ impl Notification {
             object(given, "conditions", &CONDITIONS.map(|(name, _)| name))?;
         }
         for (name, default) in CONDITIONS {
-            conditions.extend(flag(given, name, default)?.then_some(name));
+            if flag(given, name, default)? {
+                conditions.push(name);
+            }
         }
         Ok(Some(Self { recipient: Recipient::of_channel(&notification["channel"])?, conditions }))
     }

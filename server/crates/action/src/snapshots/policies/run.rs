@@ -43,7 +43,8 @@ pub(in crate::snapshots) async fn run(services: &Services, name: &str, workflow:
     let mut execution = match latest {
         Some(open) if open.end_millis.is_none() => open,
         latest => {
-            sleep_until(due.filter(|_| policy.enabled_millis.is_some()).unwrap_or(i64::MAX)).await;
+            let due = if policy.enabled_millis.is_some() { due } else { None };
+            sleep_until(due.unwrap_or(i64::MAX)).await;
             let begun = begin(&definition, name, workflow);
             record(latest.map(|latest| latest.start_millis), begun.clone()).await?;
             begun
@@ -60,11 +61,14 @@ pub(in crate::snapshots) async fn run(services: &Services, name: &str, workflow:
     let (is_idle, has_not_begun) = (matches!(outcome, Some(Ok(End::Idle))), matches!(outcome, Some(Err(_))));
     conclude(&mut execution, outcome);
     // A snapshot that has begun reports its own failure.
-    if let Some(snapshot) = execution.snapshot.as_ref().filter(|_| has_not_begun && execution.status == ExecutionStatus::Failed) {
+    if has_not_begun
+        && execution.status == ExecutionStatus::Failed
+        && let Some(snapshot) = &execution.snapshot
+    {
         Event::snapshot_failed(&definition.repository, snapshot, execution.cause.as_deref().unwrap_or_default()).publish(services);
     }
     // Earlier releases have stored any `notification`. It is sent before the record, which may cancel this job.
-    if let Some(notification) = Notification::of(&policy.definition).ok().flatten().filter(|_| !is_idle) {
+    if !is_idle && let Ok(Some(notification)) = Notification::of(&policy.definition) {
         notification.tell(services, context, name, workflow, &execution);
     }
     if execution.status != ExecutionStatus::Success {
