@@ -114,7 +114,9 @@ async fn publish_host(config: &Config, port: Port, bound: &[IpAddr], interfaces:
         let ips = resolve(&host, interfaces).await?;
         let is_elsewhere = |ip: &&IpAddr| !ip.is_loopback() && !interfaces.is_empty() && !is_own(**ip, interfaces);
         // Either a router forwards that address, or DNS still has the old one. Peers look a name up whenever they connect.
-        if let Some(ip) = ips.first().filter(is_elsewhere).filter(|_| is_name(&host)) {
+        if is_name(&host)
+            && let Some(ip) = ips.first().filter(is_elsewhere)
+        {
             return Ok((host, *ip));
         }
         candidates.extend(ips);

@@ -4,7 +4,7 @@ use super::{answer, answer_within, budget_of, context_of};
 use tandem_action::read::contexts::ContextRequest;
 use tandem_action::read::shard_read::ReadRequest;
 use tandem_action::read::{get, phases};
-use tandem_action::write::route;
+use tandem_action::write::{refresh, route};
 use tandem_action::{Services, ask, requests};
 use tandem_common::Action;
 use tandem_following::CcrServices;
@@ -45,7 +45,7 @@ impl Shard for ShardHandlers {
 
     async fn refresh(&self, request: Request<wire::RefreshRequest>) -> RpcResult<wire::RefreshResponse> {
         let context = context_of(&request, Action("indices:admin/refresh[s][r]"))?;
-        answer(requests::answer_refresh(&self.services, &context, request.into_inner()).await)
+        answer(refresh::answer_refresh(&self.services, &context, request.into_inner()).await)
     }
 
     async fn get(&self, request: Request<wire::GetRequest>) -> RpcResult<wire::GetResponse> {

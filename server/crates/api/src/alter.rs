@@ -7,7 +7,7 @@ use tandem_macros::response;
 /// The value of [`AlterStatus::waiting_for`] while the latest writes are copied.
 pub const CATCHING_UP: &str = "the new index is catching up with the writes";
 
-/// Whether an alter waits for nothing but its own copy. Its stored record, and the status of an older node, have only the text.
+/// Whether an alter waits for nothing but its own copy. Its stored record has only the text.
 pub fn is_catching_up(waiting_for: &str) -> bool {
     waiting_for == CATCHING_UP
 }

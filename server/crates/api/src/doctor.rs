@@ -23,7 +23,6 @@ pub struct DoctorJson {
     pub cluster: String,
     pub problems: usize,
     pub warnings: usize,
-    /// Absent in release 0.11.
     pub notes: Option<usize>,
     pub findings: Vec<DoctorFindingJson>,
     /// What could not be checked, each with the reason.

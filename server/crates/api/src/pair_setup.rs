@@ -15,7 +15,7 @@ pub struct IntroductionJson {
     pub authority: Option<String>,
     /// `stop` or `continue`, if it is in a synchronous pair.
     pub without_standby: Option<String>,
-    /// Whether it is in an asynchronous pair. Release 0.11 leaves it out, and cannot set one up.
+    /// Whether it is in an asynchronous pair.
     pub asynchronous: Option<bool>,
     /// To be passed on as it is.
     #[schemars(with = "std::collections::BTreeMap<String, serde_json::Value>")]

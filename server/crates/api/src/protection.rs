@@ -36,7 +36,7 @@ pub use tandem_common::wording::PAIR_GROUP;
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct ProtectionStatus {
     pub state: ProtectionState,
-    /// What the pair is going through. Release 0.12 omits it.
+    /// What the pair is going through.
     pub phase: Option<Phase>,
     /// The phase and its cause, or in a steady pair the state and its main reason.
     pub headline: String,

@@ -196,7 +196,8 @@ pub fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>,
     if !is_split && leader.report.is_some_and(|report| report.holds_lease) {
         standby_site.takes_writes.get_or_insert(false);
     }
-    let current_reports = || leader.report.into_iter().chain(standby.report.filter(|_| !is_deposed));
+    let standby_report = if is_deposed { None } else { standby.report };
+    let current_reports = || leader.report.into_iter().chain(standby_report);
     let reachable = current_reports().filter_map(|report| report.reaches_witness).min();
     let witness = state.leads.record(&group.name).map(|record| record.terms.witness.clone());
 

@@ -52,11 +52,10 @@ impl Trials {
             Some(format!("the last preflight checks are {} s old", self.age.as_secs()))
         } else if self.is_outdated {
             Some("this cluster has changed since the last preflight checks".to_owned())
+        } else if findings.is_reachable {
+            self.leader_error.as_ref().map(|error| format!("the leader has not run the preflight checks: {error}"))
         } else {
-            self.leader_error
-                .as_ref()
-                .filter(|_| findings.is_reachable)
-                .map(|error| format!("the leader has not run the preflight checks: {error}"))
+            None
         }
     }
 

@@ -23,13 +23,13 @@ pub struct ArchiveTimelineJson {
     pub cluster_name: String,
     pub cluster_uuid: String,
     pub key_id: String,
-    /// Whether its documents are encrypted. Absent in release 0.11.
+    /// Whether its documents are encrypted.
     pub encrypted: Option<bool>,
     pub parent: Option<ArchiveParentJson>,
     pub is_live: bool,
     pub from_millis: Option<i64>,
     pub to_millis: Option<i64>,
-    /// The same with the timelines that failovers join to it without a gap. Absent in release 0.12.
+    /// The same with the timelines that failovers join to it without a gap.
     pub restorable_from_millis: Option<i64>,
     pub restorable_to_millis: Option<i64>,
 }
@@ -98,7 +98,7 @@ pub struct RestorePlanJson {
     /// What the timeline can reach.
     pub from_millis: i64,
     pub to_millis: i64,
-    /// The same with the timelines that failovers join to it without a gap. Absent in release 0.12.
+    /// The same with the timelines that failovers join to it without a gap.
     pub restorable_from_millis: Option<i64>,
     pub restorable_to_millis: Option<i64>,
     pub indices: Vec<PlannedIndexJson>,
@@ -152,12 +152,12 @@ pub struct ProgressJson {
     pub shards: u32,
     pub shards_done: u32,
     pub failures: Vec<RestoreFailureJson>,
-    /// Until it is done: the indices that take searches and writes, and those that do not yet. Absent in release 0.12.
+    /// Until it is done: the indices that take searches and writes, and those that do not yet.
     pub usable_indices: Option<Vec<String>>,
     pub pending_indices: Option<Vec<String>>,
     /// While it runs: an estimate from its rate so far.
     pub time_left_millis: Option<u64>,
-    /// Whether this cluster writes an archive. If not, it alone has the writes to the restored indices. Absent in release 0.12.
+    /// Whether this cluster writes an archive. If not, it alone has the writes to the restored indices.
     pub archive_on: Option<bool>,
     /// Is equal for restores with the same request, apart from `key`, `timeline` and `mark`.
     pub request_digest: Option<String>,

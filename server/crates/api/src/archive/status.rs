@@ -26,9 +26,9 @@ pub struct ArchiveStartedJson {
     pub timelines: usize,
     /// The other keys that they are sealed with.
     pub other_key_ids: Vec<String>,
-    /// Whether documents are encrypted. Absent in release 0.11.
+    /// Whether documents are encrypted.
     pub encrypted: Option<bool>,
-    /// What the operator must know about the encryption and the retention. Absent in release 0.11.
+    /// What the operator must know about the encryption and the retention.
     pub notes: Option<Vec<String>>,
 }
 
@@ -86,7 +86,7 @@ pub struct ArchiveStatusJson {
     pub restorable_to_millis: Option<i64>,
     /// The age of that time.
     pub behind_millis: Option<u64>,
-    /// How many restore points are taken and not yet written. Absent in release 0.11.
+    /// How many restore points are taken and not yet written.
     pub queued_restore_points: Option<usize>,
     pub lacking: Vec<ArchiveLackJson>,
     pub gaps: Vec<ArchiveGapJson>,
@@ -94,7 +94,7 @@ pub struct ArchiveStatusJson {
     pub warning: Option<String>,
     pub bases: ArchiveBasesJson,
     pub last_check: Option<ArchiveLastCheckJson>,
-    /// What is wrong with the archive. Absent in release 0.11.
+    /// What is wrong with the archive.
     pub problems: Option<Vec<Problem>>,
 }
 

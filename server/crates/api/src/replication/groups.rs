@@ -98,7 +98,7 @@ pub struct OwnGroupStatusJson {
     pub delay: Option<DelayJson>,
     pub lead: Option<LeadJson>,
     pub two_leaders: Option<Vec<SplitJson>>,
-    /// The assessment of this group. Absent in release 0.11.
+    /// The assessment of this group.
     pub protection: Option<GroupProtection>,
 }
 

@@ -130,7 +130,7 @@ pub struct GroupReadinessJson {
     /// The indices of a standby that its leader does not have.
     pub only_in_standby: Vec<String>,
     pub retired: Vec<RetiredNameJson>,
-    /// What would be lost if the leader were lost now. Absent in release 0.11.
+    /// What would be lost if the leader were lost now.
     pub data_loss: Option<DataLoss>,
 }
 

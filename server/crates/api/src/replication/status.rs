@@ -64,7 +64,7 @@ pub struct OwnStatusJson {
     pub delay: Option<DelayJson>,
     pub rest_leader: Option<RestLeaderJson>,
     pub two_leaders: Option<Vec<SplitJson>>,
-    /// The assessment of this follower. Absent in release 0.11.
+    /// The assessment of this follower.
     pub protection: Option<IndexProtection>,
 }
 

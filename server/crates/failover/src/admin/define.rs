@@ -63,7 +63,8 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
 
 /// Makes the checks of [`put`], and changes nothing.
 pub(super) async fn try_out(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<()> {
-    define(services, context, request, Extent::Checks).await.map(drop)
+    define(services, context, request, Extent::Checks).await?;
+    Ok(())
 }
 
 /// How far a definition is taken.

@@ -170,5 +170,6 @@ async fn submit(services: &CcrServices, context: &Context, command: RehearsalCom
 
 /// As [`submit`], but waits for all nodes. One that did not know a prefix would forward its writes to the leader.
 async fn announce(services: &CcrServices, context: &Context, command: RehearsalCommand) -> Result<()> {
-    publish(services, &context.within(PUBLISH_LIMIT), Command::Rehearsal(Box::new(command))).await.map(drop)
+    publish(services, &context.within(PUBLISH_LIMIT), Command::Rehearsal(Box::new(command))).await?;
+    Ok(())
 }

@@ -26,8 +26,10 @@ tandem_action::requests! {
 #[tandem_common::boxed]
 async fn pin(services: &CcrServices, context: &Context, rehearsal: &str, shards: &[ShardKey]) -> Result<Vec<SeqNo>> {
     // A node releases the pins of a rehearsal that it does not know.
-    let known = services.cluster.wait_for(context, |state| state.rehearsals.get(rehearsal).ok().map(drop)).await;
-    known.ok_or_else(|| Error::Timeout { reason: format!("a node has not heard of drill [{rehearsal}]") })?;
+    let is_known = services.cluster.wait_until(context, |state| state.rehearsals.get(rehearsal).is_ok()).await;
+    if !is_known {
+        return Err(Error::Timeout { reason: format!("a node has not heard of drill [{rehearsal}]") });
+    }
     let pinning: Vec<_> = shards.iter().map(|key| services.indices.pin_for_branch(rehearsal, key)).collect();
     join_in_batches(AT_ONCE, pinning).await.into_iter().collect()
 }

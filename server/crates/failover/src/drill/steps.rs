@@ -87,7 +87,8 @@ impl Workflow for Rehearsing {
                 (Progress::Wait(detail), _) => RehearsalCommand::Note(id, phase, detail, observed),
                 (Progress::Retreat(cause), _) => RehearsalCommand::End { id, ending: Ending::Failure, detail: cause.to_string(), observed },
             };
-            submit(&self.0, &Context::background(ACTION), command).await.map(drop)
+            submit(&self.0, &Context::background(ACTION), command).await?;
+            Ok(())
         })
     }
 

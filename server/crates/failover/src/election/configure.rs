@@ -51,7 +51,8 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     roles::require_each(services, context, PROMOTE, &[group.local_pattern()])?;
     let Some(wish) = &group.options.failover else { return Ok(()) };
     let terms = terms_of(services, context, &state, group, wish).await?;
-    ask_peer(services, context, group, terms, CALL_LIMIT, Asking::DryRun).await.map(drop)
+    ask_peer(services, context, group, terms, CALL_LIMIT, Asking::DryRun).await?;
+    Ok(())
 }
 
 /// Applies the failover configuration `wish` to a stored group, after [`check`]. `None` disables failover.
@@ -78,7 +79,8 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
             return Err(error);
         }
 
-        return as_holder(services, context, name, terms, witness_alias).await.map(drop);
+        as_holder(services, context, name, terms, witness_alias).await?;
+        return Ok(());
     }
 
     if candidacy.is_none() {
@@ -89,10 +91,14 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
     match (record.filter(|record| record.terms.mode != Mode::Off && record.group == name), candidacy) {
         (Some(record), _) => {
             let command = LeadCommand { id: record.id.clone(), change: Change::Join(record), witness_alias };
-            submit(&services.cluster, context, command).await.map(drop)
+            submit(&services.cluster, context, command).await?;
+            Ok(())
         }
         // A former leader that is not following yet stays blocked, or both clusters would accept writes.
-        (None, Some(candidacy)) if group.is_followed() => commit(services, context, &candidacy.lead.id, Change::Leave).await.map(drop),
+        (None, Some(candidacy)) if group.is_followed() => {
+            commit(services, context, &candidacy.lead.id, Change::Leave).await?;
+            Ok(())
+        }
         (None, _) => Ok(()),
     }
 }
@@ -124,7 +130,8 @@ pub async fn switch_off(services: &CcrServices, context: &Context, name: &str, a
     if accept_two_leaders && let Some(candidacy) = state.candidacy(name) {
         log::warn!(group = name, "failover is switched off without the voters, on request; two clusters may take writes");
         let change = if group.is_followed() { Change::Leave } else { Change::ForceOff };
-        return commit(services, context, &candidacy.lead.id, change).await.map(drop);
+        commit(services, context, &candidacy.lead.id, change).await?;
+        return Ok(());
     }
     configure(services, context, name, None).await
 }
@@ -205,7 +212,8 @@ pub(crate) async fn check_here(services: &CcrServices, other: &Peer, witness: &P
 /// Checks that this cluster reaches a witness, and may use it.
 pub(crate) async fn check_witness(services: &CcrServices, witness: &Peer, limit: Duration) -> Result<()> {
     let remote = peers::connection_to(services, witness, limit).await?;
-    calls::call(&remote, &Call::Probe, limit).await.map(drop)
+    calls::call(&remote, &Call::Probe, limit).await?;
+    Ok(())
 }
 
 /// The other candidate can stop this cluster's writes, so it needs the same permission as a synchronous follower.

@@ -206,7 +206,9 @@ impl<'a> Task<'a> {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }
 
-        if let Some(lease) = self.contender.lease(record).filter(|_| candidacy.is_holder()) {
+        if let Some(lease) = self.contender.lease(record)
+            && candidacy.is_holder()
+        {
             services.cluster.extend_lead(self.id, lease);
         }
 
@@ -256,7 +258,7 @@ impl<'a> Task<'a> {
                 let version =
                     state.candidacy(group).filter(|candidacy| candidacy.is_settled()).map(|candidacy| candidacy.record().version());
                 let has_caught_up = version.is_some() && synchronous::has_caught_up(services, &state, group).await;
-                Done::Compared(version.filter(|_| has_caught_up))
+                Done::Compared(if has_caught_up { version } else { None })
             }),
             Step::Promote if self.try_begin(Job::Promote, now) => {
                 let last_renewal = services.memory::<PeerConditions>().last_renewal(candidacy.record());

@@ -14,7 +14,8 @@ use tandem_state::lead::{Change, Record, Vote};
 #[tandem_common::boxed]
 pub async fn keep(services: &CcrServices, context: &Context) -> Result<()> {
     log::warn!("this cluster is chosen over its copies, on request");
-    commit(services, context, "", Change::Keep).await.map(drop)
+    commit(services, context, "", Change::Keep).await?;
+    Ok(())
 }
 
 /// Returns the sentence about two clusters with one identity.

@@ -29,7 +29,8 @@ pub(crate) async fn reach(services: &CcrServices, witness: &Peer) -> Result<Arc<
 /// Tells the witness that this cluster has left. With `ended`, the record by which a quorum has switched failover off, both have left.
 pub(crate) async fn dismiss(services: &CcrServices, record: &Record, ended: Option<Arc<Record>>) -> Result<()> {
     let remote = reach(services, &record.terms.witness).await?;
-    calls::call(&remote, &Call::Dismiss(record.id.clone(), ended), CHECK_LIMIT).await.map(drop)
+    calls::call(&remote, &Call::Dismiss(record.id.clone(), ended), CHECK_LIMIT).await?;
+    Ok(())
 }
 
 /// On the witness. A cluster stays trusted if it has a role here, or another group that this one votes on.
@@ -67,7 +68,8 @@ pub(super) async fn answer(services: &CcrServices, caller: &Peer, id: &str, ende
 /// Tells the witness that the other cluster of a record, which is switched off by now, was replaced.
 pub(crate) async fn revoke_replaced(services: &CcrServices, record: &Record) -> Result<()> {
     let remote = reach(services, &record.terms.witness).await?;
-    calls::call(&remote, &Call::RevokeReplaced(record.id.clone()), CHECK_LIMIT).await.map(drop)
+    calls::call(&remote, &Call::RevokeReplaced(record.id.clone()), CHECK_LIMIT).await?;
+    Ok(())
 }
 
 /// On the witness. Another cluster cannot have a cluster revoked that still has a role, a group or a vote here.

@@ -118,7 +118,7 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
 /// Answers a candidate of the record `id`, early if it leaves the in-sync set.
 pub(super) async fn answer_as_witness(services: &CcrServices, caller: Peer, id: String, was_in_sync: bool) -> Result<Option<WitnessView>> {
     let has_left = |state: &ClusterState| state.leads.votes.get(&id).is_some_and(|vote| !vote.record.in_sync.contains(&caller.uuid));
-    services.cluster.wait_for(&background(WITNESS_HOLD), |state| (was_in_sync && has_left(state)).then_some(())).await;
+    services.cluster.wait_until(&background(WITNESS_HOLD), |state| was_in_sync && has_left(state)).await;
     ask_manager(services, &background(GRACE), GetWitnessView(caller.uuid, id)).await
 }
 

@@ -77,11 +77,14 @@ pub fn start(services: &CcrServices) {
     let mut contenders = Reconciler::restarting(&services.tasks, "lead");
     services.tasks.clone().spawn("leads", async move {
         let reconcile = |state: &ClusterState| {
-            let term = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty());
+            let term = if state.leads.votes.is_empty() { None } else { services.cluster.manager_term() };
             if let Some(term) = term {
                 services.memory::<voting::Voters>().observe(&services, term);
             }
-            let wanted = state.leads.groups.iter().filter(|_| term.is_some()).map(|(group, lead)| (lead.id.clone(), group.clone()));
+            let mut wanted = Vec::new();
+            if term.is_some() {
+                wanted.extend(state.leads.groups.iter().map(|(group, lead)| (lead.id.clone(), group.clone())));
+            }
             contenders.reconcile(wanted, |id, group| run_contender(services.clone(), group, id.clone()));
             services.memory::<Reports>().0.lock().retain(|id, _| contenders.keys().any(|wanted| wanted == id));
             if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }

@@ -103,10 +103,10 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
 async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record, me: &str) -> Result<()> {
     let leader = peers::connection_to(services, record.other(me), record.terms.lease).await?;
     let released = calls::call(&leader, &Call::Yield(record.group.clone()), context.remaining()).await?;
-    match released.filter(|released| released.continues(record)) {
-        Some(released) => commit(services, context, &record.id, Change::Learn(released)).await.map(drop),
-        None => Ok(()),
+    if let Some(released) = released.filter(|released| released.continues(record)) {
+        commit(services, context, &record.id, Change::Learn(released)).await?;
     }
+    Ok(())
 }
 
 /// Returns when this cluster holds the leader lease of a group that it has promoted under `claim`.
@@ -116,7 +116,8 @@ pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
     let context = background(OPEN_LIMIT);
     if !claim.is_automatic {
         // Failover was only observing, so the old leader was not stopped. The leader lease is meaningless now, so switch failover off.
-        return commit(services, &context, &claim.id, Change::ForceOff).await.map(drop);
+        commit(services, &context, &claim.id, Change::ForceOff).await?;
+        return Ok(());
     }
     let is_confirmed = || services.cluster.state().candidacy(name).is_none_or(|candidacy| services.cluster.lead_left(candidacy).is_ok());
     if !wait_until(POLL_INTERVAL, context.remaining(), is_confirmed).await {

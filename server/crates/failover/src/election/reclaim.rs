@@ -88,5 +88,6 @@ pub(crate) async fn drop_claim(services: &CcrServices, group: &str) -> Result<()
     else {
         return Ok(());
     };
-    commit(services, &background(COMMIT_TIMEOUT), &candidacy.lead.id, Change::Claim(false)).await.map(drop)
+    commit(services, &background(COMMIT_TIMEOUT), &candidacy.lead.id, Change::Claim(false)).await?;
+    Ok(())
 }

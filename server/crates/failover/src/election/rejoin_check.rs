@@ -25,10 +25,11 @@ pub(crate) async fn check_rejoin(services: &CcrServices, group: &Group, limit: D
     let dry_run = Configuration { group: group.name.clone(), terms, user: String::new(), is_dry_run: true, tries_rejoin: true };
     let asked = Call::Configure(Box::new(dry_run));
     let remote = services.remotes.get(&state, &group.rule.leader_alias)?;
-    match clock::timeout(limit, calls::call(&remote, &asked, limit)).await {
-        Some(answer) => answer.map(drop),
-        None => Err(Error::unreachable(format!("cluster [{}] has not confirmed its connections in time", group.peer.name))),
-    }
+    let Some(answer) = clock::timeout(limit, calls::call(&remote, &asked, limit)).await else {
+        return Err(Error::unreachable(format!("cluster [{}] has not confirmed its connections in time", group.peer.name)));
+    };
+    answer?;
+    Ok(())
 }
 
 fn check_own_consents(state: &ClusterState, group: &Group) -> Result<()> {

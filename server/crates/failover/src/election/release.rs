@@ -42,7 +42,8 @@ pub(super) async fn before_shutdown(services: &CcrServices, context: &Context, g
     }
 
     log::info!(group, to = record.name_of(candidacy.other()), "handing over, because this cluster shuts down");
-    commit(services, context, &record.id, Change::Yield(record.epoch)).await.map(drop)
+    commit(services, context, &record.id, Change::Yield(record.epoch)).await?;
+    Ok(())
 }
 
 /// The planned resignation of this cluster manager.

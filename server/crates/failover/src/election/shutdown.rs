@@ -55,14 +55,13 @@ async fn hand_over_group(services: &CcrServices, context: &Context, group: &str)
         return;
     }
     let is_taken = |state: &ClusterState| {
-        state.candidacy(group).filter(|candidacy| !candidacy.is_holder() && candidacy.record().phase == Phase::Open).map(drop)
+        state.candidacy(group).is_some_and(|candidacy| !candidacy.is_holder() && candidacy.record().phase == Phase::Open)
     };
-    match services.cluster.wait_for(context, is_taken).await {
-        Some(()) => {
-            services.leader_watch.mark_handed_over();
-            log::info!(group, "the standby has taken over before the shutdown");
-        }
-        None => log::warn!(group, "the standby has not taken over before the shutdown"),
+    if services.cluster.wait_until(context, is_taken).await {
+        services.leader_watch.mark_handed_over();
+        log::info!(group, "the standby has taken over before the shutdown");
+    } else {
+        log::warn!(group, "the standby has not taken over before the shutdown");
     }
 }
 

@@ -3,8 +3,8 @@
 use super::background;
 use crate::group::requests::GetProgress;
 use std::time::Duration;
+use tandem_action::admin::publish::AwaitApplied;
 use tandem_action::ask::{Request as _, ask};
-use tandem_action::requests::AwaitApplied;
 use tandem_cluster::ClusterService;
 use tandem_cluster::lead::Situation;
 use tandem_common::env::clock;

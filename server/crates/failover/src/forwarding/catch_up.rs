@@ -82,13 +82,15 @@ impl CatchUp {
             _ if group.is_paused() => false,
             CatchUp::Metadata(indices) => clock::timeout(LIMIT, await_metadata(services, &context, name, indices)).await == Some(true),
             CatchUp::Operations(shards) => clock::timeout(LIMIT, refresh(services, &context, group, shards)).await == Some(true),
-        };
+            };
+            if is_shown {
+                return Ok(());
+            }
 
         let here = &state.cluster_name;
         let there = &group.peer.name;
         // Not a timeout, after which the caller would drop its connection.
-        let late = || Error::UnavailableShards { reason: format!("cluster [{here}] has not caught up with its leader [{there}] yet") };
-        is_shown.then_some(()).ok_or_else(late)
+        Err(Error::UnavailableShards { reason: format!("cluster [{here}] has not caught up with its leader [{there}] yet") })
     }
 }
 
@@ -100,7 +102,7 @@ async fn await_metadata(services: &CcrServices, context: &Context, name: &str, i
     }
 
     let waiting = context.within(COPY_WAIT.min(context.remaining() / 2));
-    services.cluster.wait_for(&waiting, |state| are_copied(state, name, indices).then_some(())).await;
+    services.cluster.wait_until(&waiting, |state| are_copied(state, name, indices)).await;
     let state = services.cluster.state();
     let followed = followers(&state, name);
     indices.iter().all(|uuid| followed.contains_key(uuid)) && await_applied(services, context, &state).await

@@ -64,14 +64,18 @@ pub async fn set_alone_after(
     publish(services, context, command(name, group.options.alone_after, release)).await?;
 
     if group.is_followed() {
-        return tell(services, context, &group, Purpose::Announce).await.map(drop);
+        tell(services, context, &group, Purpose::Announce).await?;
+        return Ok(());
     }
 
     // Give the follower a short time to confirm the new value. It is already stored here, so a timeout is only a warning.
     let changed = services.cluster.state().group(name)?.awaited_metadata().map_or(0, |part| part.last_change());
-    let has_it = |now: &ClusterState| now.groups.get(name)?.awaited_metadata().filter(|part| part.has_confirmed(changed)).map(drop);
+    let has_it = |now: &ClusterState| {
+        let part = now.groups.get(name).and_then(|group| group.awaited_metadata());
+        part.is_some_and(|part| part.has_confirmed(changed))
+    };
     let waiting = Context::with_timeout(Subject::Node, ACTION, if accept_data_loss { Duration::ZERO } else { CONFIRM_WAIT });
-    if services.cluster.wait_for(&waiting, has_it).await.is_none() {
+    if !services.cluster.wait_until(&waiting, has_it).await {
         context.warnings.extend([format!("[{}] has not confirmed [alone_after] yet; it takes it at its next contact", group.peer.name)]);
     }
     Ok(())

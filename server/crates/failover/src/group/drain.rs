@@ -185,8 +185,8 @@ pub(super) async fn await_replacements(services: &CcrServices, context: &Context
         return Ok(());
     }
     let waiting = Context::with_timeout(context.subject.clone(), context.action, limit);
-    let are_done = |state: &ClusterState| state.groups.get(name).is_none_or(|group| group.replacements.is_empty()).then_some(());
-    services.cluster.wait_for(&waiting, are_done).await;
+    let are_done = |state: &ClusterState| state.groups.get(name).is_none_or(|group| group.replacements.is_empty());
+    services.cluster.wait_until(&waiting, are_done).await;
     refuse_fallback(services, name).await
 }
 

@@ -107,5 +107,6 @@ pub(crate) async fn submit(services: &CcrServices, context: &Context, command: G
 
 /// As [`submit`], but waits until every node has applied the command, so that the next write obeys it wherever it arrives.
 pub(crate) async fn publish(services: &CcrServices, context: &Context, command: GroupCommand) -> Result<()> {
-    admin::publish::publish(services, context, Command::Group(Box::new(command))).await.map(drop)
+    admin::publish::publish(services, context, Command::Group(Box::new(command))).await?;
+    Ok(())
 }

@@ -8,7 +8,7 @@ use crate::group::{late_writes, synchronous};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::copy_stats;
+use tandem_action::monitor::copy_stats::copy_stats;
 use tandem_common::IndexUuid;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, PrimaryTerm, Result, join_in_batches, log, planted};
@@ -211,8 +211,8 @@ pub(crate) async fn drain_and_open(
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
         let is_new = |name: &&String| !planned.before.replications.contains_key(*name);
-        let known =
-            planned.before.groups.get(name).filter(|_| planned.command.whole).into_iter().flat_map(|group| group.follow_errors().keys());
+        let whole_group = if planned.command.whole { planned.before.groups.get(name) } else { None };
+        let known = whole_group.into_iter().flat_map(|group| group.follow_errors().keys());
         let unfollowed: BTreeSet<String> = known.filter(is_new).cloned().chain(unfollowed).collect();
         not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
     }
@@ -363,7 +363,10 @@ async fn report(
 /// Returns the members that stay followers when the whole group is promoted. Pure.
 fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
     let Planned { before, command, opened, .. } = planned;
-    let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };
+    if !command.whole {
+        return Vec::new();
+    }
+    let Some(group) = before.groups.get(&command.group) else { return Vec::new() };
     let why = |follower: &IndexUuid| match command.way_back {
         _ if command.removed.iter().any(|removal| removal.uuid == *follower) => "the leader has deleted it, and it is retired",
         Some(_) => "it is not in the chosen consistent point, and stays as a paused follower",

@@ -50,7 +50,11 @@ pub(crate) async fn follow_again(
             let roles = [roles.follower.clone()].into();
             User { name: REPLICATION_USER.to_owned(), roles, kind: UserKind::Injected, ..User::default() }
         };
-        rule.user = rule.user.take().or_else(|| rule.roles.as_ref().map(as_role)).filter(|_| !rule.kept.policies.is_empty());
+        if rule.kept.policies.is_empty() {
+            rule.user = None;
+        } else if rule.user.is_none() {
+            rule.user = rule.roles.as_ref().map(as_role);
+        }
     }
 
     group.promotions = group.promotions.max(leader.promotions);
@@ -78,7 +82,8 @@ pub(crate) async fn try_following(
     let state = services.cluster.state();
     let group = turned_around(state.group(name)?, leader_alias, roles);
     roles::require_start(services, context, group.rule.roles.as_ref(), &group.rule.pattern)?;
-    peers::retry_once(|| tell(services, context, &group, Purpose::Check)).await.map(drop)
+    peers::retry_once(|| tell(services, context, &group, Purpose::Check)).await?;
+    Ok(())
 }
 
 /// Returns a group that this cluster leads as it would follow `leader_alias`. `roles` are for a group that has none of its own.

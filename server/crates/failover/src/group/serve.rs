@@ -259,7 +259,8 @@ fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Res
     let mut sources = Vec::new();
     for index in indices {
         let group = state.group_of_follower(&index.name);
-        match state.replications.get(&index.name).filter(|_| group.is_none()) {
+        let ungrouped_entry = if group.is_none() { state.replications.get(&index.name) } else { None };
+        match ungrouped_entry {
             Some(entry) if entry.is_running() => {
                 let name = &index.name;
                 return Err(Error::illegal_argument(format!(

@@ -158,7 +158,8 @@ impl Taken {
     /// # Errors
     /// A shard has a primary that was not held, which may have acknowledged writes meanwhile.
     pub(super) fn seq_nos(&self, index: &IndexMetadata) -> Result<Vec<SeqNo>> {
-        let shards = (0u32..).zip(&index.shards).filter(|_| index.state == IndexState::Open);
+        let open_shards = if index.state == IndexState::Open { &index.shards[..] } else { &[] };
+        let shards = (0u32..).zip(open_shards);
         let of_shards = shards.map(|(number, shard)| match self.held.get(&(index.uuid.clone(), number)) {
             Some((checkpoint, primary_term)) if *primary_term == shard.primary_term => Ok(*checkpoint),
             None if shard.in_sync.is_empty() => Ok(SeqNo::NONE),

@@ -30,7 +30,8 @@ pub async fn pause(services: &CcrServices, context: &Context, name: &str, reason
     let state = services.cluster.state();
     require_whole(services, context, &state, state.followed_group(name)?, context.action.0)?;
     resolve::refuse_read_only(&state)?;
-    submit(services, context, GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason, cause: Some(PauseCause::Requested) })).await.map(drop)
+    submit(services, context, GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason, cause: Some(PauseCause::Requested) })).await?;
+    Ok(())
 }
 
 /// Resumes a group, and the members that have paused themselves. `force` is as for a single index, and also accepts a leader

@@ -66,7 +66,9 @@ impl World {
         self.polling_group(site).or_else(|| self.polling_group(other(site)))?;
         let group = self.group(site)?;
         let alone_after = group.options.alone_after.or_later(self.group(other(site))?.options.alone_after);
-        (alone_after != group.options.alone_after).then_some(())?;
+        if alone_after == group.options.alone_after {
+            return None;
+        }
         let command = SetAloneAfter { group: group.name.clone(), alone_after, release: Some(FenceRelease::PeerDecided) };
         self.commit_decision(site, &Command::Group(Box::new(GroupCommand::SetAloneAfter(command))))
     }
@@ -91,7 +93,9 @@ impl World {
         let group = self.polling_group(site)?;
         let (command, confirmation) = self.plan_metadata(site, &group, false)?;
         self.confirmations[site] = Some(confirmation);
-        (!command.is_empty_for(&self.sites[site], &group)).then_some(())?;
+        if command.is_empty_for(&self.sites[site], &group) {
+            return None;
+        }
         self.commit_decision(site, &Command::Group(Box::new(GroupCommand::TakeMetadata(command))))
     }
 
@@ -147,7 +151,9 @@ impl World {
         let there = &self.sites[other(site)];
         let (name, entry) = there.replications.iter().find(|(_, entry)| entry.leader_uuid == *index)?;
         self.source(other(site), entry)?;
-        (there.follower_phase(entry) == FollowerPhase::Following).then_some(())?;
+        if there.follower_phase(entry) != FollowerPhase::Following {
+            return None;
+        }
         let cluster = identity(other(site));
         let follower = FollowerIndex {
             cluster_uuid: cluster.uuid,

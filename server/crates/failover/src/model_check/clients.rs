@@ -30,7 +30,9 @@ impl World {
     pub(super) fn write(&mut self, site: Site, index: &IndexMetadata) -> Option<()> {
         let peer = identity(other(site)).uuid;
         let uuid = &index.uuid;
-        self.has_lease_for(site, &index.name).then_some(())?;
+        if !self.has_lease_for(site, &index.name) {
+            return None;
+        }
         let awaited = |world: &World| world.sites[site].synchronous.part(uuid, &peer).filter(|part| part.state.holds_writes()).cloned();
         let mut copies = vec![uuid.clone()];
         if let Some(part) = awaited(self) {
@@ -38,13 +40,17 @@ impl World {
                 Some(link) => copies.push(IndexUuid(link.follower.index_uuid)),
                 None => {
                     self.decide_sync_states(site, Some(uuid));
-                    awaited(self).is_none().then_some(())?;
+                    if awaited(self).is_some() {
+                        return None;
+                    }
                 }
             }
         }
         let state = &self.sites[site];
         if state.awaits_first_write(uuid) {
-            state.first_write_blocker(index, state.version).is_none().then_some(())?;
+            if state.first_write_blocker(index, state.version).is_some() {
+                return None;
+            }
             self.commit_decision(site, &Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(uuid.clone()))))?;
         }
         self.writes += 1;
@@ -54,7 +60,9 @@ impl World {
         while let Some(candidacy) = self.sites[site].lead_over(&index.name)
             && may_acknowledge(candidacy, self.held_lease(site), clock::now(), self.sites[site].is_follower_complete(index, &peer)).is_err()
         {
-            candidacy.is_holder().then_some(())?;
+            if !candidacy.is_holder() {
+                return None;
+            }
             self.vote(site)?;
         }
         if self.sites[site].groups.get(GROUP).is_none_or(|group| !group.is_followed()) {

@@ -102,7 +102,9 @@ impl Event {
                 world.send(to, message)?;
             }
             Event::Client(site, request) => {
-                world.has_lease_for(site, "a").then_some(())?;
+                if !world.has_lease_for(site, "a") {
+                    return None;
+                }
                 match request {
                     ClientRequest::Rollover => world.create_index(site, "c").and_then(|()| world.move_alias(site, "c")),
                     ClientRequest::Clone => world.clone_index(site, "a", "c"),
@@ -125,7 +127,9 @@ impl World {
         let record = self.record(site).cloned();
         match command {
             OperatorCommand::PauseOrResume if group.is_paused() => {
-                self.is_linked().then_some(())?;
+                if !self.is_linked() {
+                    return None;
+                }
                 let resume =
                     |name: &String| ResumeReplication { follower_index: name.clone(), deltas: Default::default(), restored_leader: None };
                 let resumed = self.sites[site].followers_of(&group).into_iter().map(|(name, _)| resume(name)).collect();
@@ -133,7 +137,7 @@ impl World {
                 self.commit_group(site, GroupCommand::Resume(command))
             }
             OperatorCommand::PauseOrResume => {
-                self.commit_group(site, GroupCommand::Pause(PauseGroup { group: group.name, reason: "work".into() }))
+                self.commit_group(site, GroupCommand::Pause(PauseGroup { group: group.name, reason: "work".into(), cause: None }))
             }
             OperatorCommand::Promote => {
                 let Some(record) = record else { return self.promote(site, None) };
@@ -141,7 +145,9 @@ impl World {
                     self.change_lead(other(site), Change::Yield(record.epoch))?;
                 } else {
                     // The claim would expire.
-                    (self.network == Network::Isolated(other(site))).then_some(())?;
+                    if self.network != Network::Isolated(other(site)) {
+                        return None;
+                    }
                 }
                 self.change_lead(site, Change::Claim(true))
             }
@@ -159,7 +165,9 @@ impl World {
                 self.put_group(site, group).map(|()| self.announce(site))
             }
             OperatorCommand::ToggleExclusion => {
-                record.is_none().then_some(())?;
+                if record.is_some() {
+                    return None;
+                }
                 let excludes = &mut Arc::make_mut(&mut group.rule).excludes;
                 *excludes = if excludes.is_empty() { vec!["a".to_owned()] } else { Vec::new() };
                 self.put_group(site, group).map(|()| self.announce(site))
@@ -197,20 +205,26 @@ impl World {
                 FenceKind::NewIndex => state.first_write_blocker(state.index_by_uuid(&fence.index)?, state.version).is_none(),
                 FenceKind::Lease => false,
             };
-            has_answered.then_some(())?;
+            if !has_answered {
+                return None;
+            }
         }
         Some(FenceRelease::FollowerAnswered)
     }
 
     pub(super) fn let_index_fall_back(&mut self, site: Site, name: &str) -> Option<()> {
-        self.has_lease_for(site, name).then_some(())?;
+        if !self.has_lease_for(site, name) {
+            return None;
+        }
         let mut update = self.setting_update(site, name, ALONE_AFTER.key, "5s")?;
         update.release = Some(self.ask_followers(site, &lifted_by_update(&self.sites[site], &update).ok()?)?);
         self.commit(site, &Command::UpdateIndexSettings(update)).ok()
     }
 
     fn toggle_fallback(&mut self, site: Site, group: &Group, release: Option<FenceRelease>) -> Option<()> {
-        (group.options.synchronous && (self.is_linked() || !group.is_followed())).then_some(())?;
+        if !group.options.synchronous || (!self.is_linked() && group.is_followed()) {
+            return None;
+        }
         let stored = group.options.alone_after;
         let alone_after = stored.changed_to(stored.limit.xor(Some(FALLBACK_TIMEOUT)), NOW_MILLIS);
         let mut command = SetAloneAfter { group: group.name.clone(), alone_after, release };
@@ -239,7 +253,9 @@ impl World {
 
     /// Stores a group to follow, after its leader has agreed.
     pub(super) fn put_group(&mut self, site: Site, mut group: Group) -> Option<()> {
-        (self.is_linked() && self.followed_group(other(site)).is_none()).then_some(())?;
+        if !self.is_linked() || self.followed_group(other(site)).is_some() {
+            return None;
+        }
         synchronous::check_group(&self.sites[other(site)], &group.for_leader(identity(site))).ok()?;
         group.peer = identity(other(site));
         Arc::make_mut(&mut group.rule).leader_alias = NAMES[other(site)].to_owned();
@@ -261,7 +277,9 @@ impl World {
     pub(super) fn rejoin(&mut self, site: Site) -> Option<()> {
         let mut group = self.group(site)?.on_side(Side::Follower);
         let promotions = self.group(other(site))?.promotions;
-        (self.record(site).is_some() || promotions > group.promotions).then_some(())?;
+        if self.record(site).is_none() && promotions <= group.promotions {
+            return None;
+        }
         group.promotions = group.promotions.max(promotions);
         self.put_group(site, group)?;
         self.acknowledged.retain(|_, (_, owner)| *owner != site);
@@ -275,7 +293,9 @@ impl World {
         let state = &self.sites[site];
         let chosen = member.map(|name| vec![name.to_owned()]);
         let (opened, deleted) = members_to_open(state, &group, chosen.as_deref());
-        (member.is_none() || !opened.is_empty()).then_some(())?;
+        if member.is_some() && opened.is_empty() {
+            return None;
+        }
         let promises = self.promises_of_promotion(site, &opened, member.is_none());
         let highest_op_term = PrimaryTerm(1);
         let command = PromoteGroup {

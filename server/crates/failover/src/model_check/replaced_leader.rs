@@ -108,7 +108,10 @@ impl Scene {
             Event::Remove(site) => self.remove(site)?,
             Event::KeepCopy(site) => self.copy = Some((site, Arc::new(world.sites[site].clone()))),
             Event::PutBack => {
-                let (site, copy) = self.copy.take().filter(|_| self.clone.is_none())?;
+                let (site, copy) = self.copy.take()?;
+                if self.clone.is_some() {
+                    return None;
+                }
                 world.sites[site] = ClusterState::clone(&copy);
                 self.has_put_back = true;
                 world.restart(site)?;
@@ -129,7 +132,8 @@ impl Scene {
         let answering = clone.map_or_else(|| self.world.sites[standby].clone(), |(_, clone)| ClusterState::clone(clone));
         let before = self.world.sites[site].clone();
         let was_replaced = self.world.is_replaced(site);
-        self.world.ask(site, Some(&answering).filter(|_| self.world.is_linked()))?;
+        let reached = self.world.is_linked().then_some(&answering);
+        self.world.ask(site, reached)?;
 
         let world = &self.world;
         let is_superseded = world.followed_group(standby).is_none() && world.promotions(standby) > world.promotions(site);

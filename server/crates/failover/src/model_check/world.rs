@@ -210,7 +210,9 @@ impl World {
 
     /// Calls the other cluster. Returns `None` unless that has agreed.
     pub(super) fn send(&mut self, to: Site, message: Message) -> Option<()> {
-        self.is_linked().then_some(())?;
+        if !self.is_linked() {
+            return None;
+        }
         if std::mem::take(&mut self.loses_next_message) {
             self.late_message = Some((to, message));
             return None;

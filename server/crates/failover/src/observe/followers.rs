@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::requests::{CopyStats, primary_stats};
+use tandem_action::monitor::copy_stats::{CopyStats, primary_stats};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, log};

@@ -37,9 +37,9 @@ pub(super) async fn change(services: &CcrServices, context: &Context, duration: 
 
     if mode == RunMode::Apply {
         let is_known = |now: &ClusterState| {
-            (now.maintenance_until(&group.name, clock::wall_millis()).map(iso_time) == outcome.maintenance_until).then_some(())
+            now.maintenance_until(&group.name, clock::wall_millis()).map(iso_time) == outcome.maintenance_until
         };
-        services.cluster.wait_for(&context.within(LEARN_TIMEOUT), is_known).await;
+        services.cluster.wait_until(&context.within(LEARN_TIMEOUT), is_known).await;
     }
     Ok(outcome)
 }

@@ -192,7 +192,9 @@ impl Removal<'_> {
             "If {other} still has its half of the pair, remove that too. If it was lost as the leader, that opens its old data for writes."
         );
         outcome.follow_up.push(follow_up(advice, other, &self.own.record.peer.uuid, &["dr remove".to_owned()]));
-        outcome.follow_up.extend(self.own.record.is_standby.then(|| self.how_to_reuse_standby()));
+        if self.own.record.is_standby {
+            outcome.follow_up.push(self.how_to_reuse_standby());
+        }
         Ok(outcome)
     }
 
@@ -203,7 +205,9 @@ impl Removal<'_> {
         let mut plan = self.new_plan(format!("{here} leaves the pair without {other}: {why}."));
 
         if !record.are_both_detached {
-            plan.must_accept.extend((!self.request.accept_data_loss).then_some(Acceptance::DataLoss));
+            if !self.request.accept_data_loss {
+                plan.must_accept.push(Acceptance::DataLoss);
+            }
             if record.is_standby {
                 plan.steps.push(self.standby_step());
                 plan.warnings.push(self.clients_warning());

@@ -132,7 +132,8 @@ pub(super) async fn run(services: &CcrServices, context: &Context, step: Removal
 
 /// Stores the record of the removal.
 pub(super) async fn store(services: &CcrServices, context: &Context, record: PairRemoval) -> Result<()> {
-    commit(services, context, RemovePair::Record(Some(Arc::new(record)))).await.map(drop)
+    commit(services, context, RemovePair::Record(Some(Arc::new(record)))).await?;
+    Ok(())
 }
 
 /// Records that the other cluster has dropped the group too.
@@ -149,8 +150,8 @@ async fn commit(services: &CcrServices, context: &Context, command: RemovePair) 
 
 async fn detach(services: &CcrServices, context: &Context, accepted: RemovalRequest) -> Result<()> {
     let is_failover_off =
-        |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none()).then_some(());
-    services.cluster.wait_for(&context.within(APPLY_TIMEOUT), is_failover_off).await;
+        |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none());
+    services.cluster.wait_until(&context.within(APPLY_TIMEOUT), is_failover_off).await;
 
     let before = services.cluster.state();
     let Some(group) = before.standby_group() else { return Ok(()) };

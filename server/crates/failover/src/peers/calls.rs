@@ -214,7 +214,7 @@ pub(crate) struct Status {
     pub(crate) is_ready: bool,
     /// Whether it has ended before any index was promoted.
     pub(crate) is_abandoned: bool,
-    /// Whether the old leader had a full disk when it stopped its writes. Release 0.12 does not tell.
+    /// Whether the old leader had a full disk when it stopped its writes.
     #[serde(default)]
     pub(crate) is_leader_full: bool,
 }

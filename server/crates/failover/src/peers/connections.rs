@@ -29,19 +29,14 @@ impl Connections {
 
 /// Asks which cluster a connection reaches.
 pub(crate) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<Peer> {
-    identify_with_level(services, remote, limit).await.map(|(peer, _)| peer)
-}
-
-/// As [`identify`], with the feature level of that cluster.
-async fn identify_with_level(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<(Peer, u32)> {
     let described = clock::timeout(limit, retry_once(|| describe(remote, limit))).await;
     let described = described.unwrap_or_else(|| Err(Error::unreachable(format!("[{}] cannot be reached in time", remote.alias()))))?;
     let known = (Arc::downgrade(remote), described.cluster_uuid.clone());
     services.memory::<Connections>().0.lock().insert(remote.alias().to_owned(), known);
-    Ok((Peer { uuid: described.cluster_uuid, name: described.cluster_name }, described.feature_level))
+    Ok(Peer { uuid: described.cluster_uuid, name: described.cluster_name })
 }
 
-/// Asks a cluster for its identity and its feature level.
+/// Asks a cluster for its identity and its addresses.
 pub(crate) async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<DescribeClusterResponse> {
     let calls = remote.calls().await?;
     let described = calls.describe_cluster(limit / 2).await;
@@ -86,29 +81,14 @@ pub(crate) async fn connection_for(services: &CcrServices, group: &Group, limit:
 }
 
 /// Returns a connection on which a cluster has just answered.
-pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
-    let (remote, _) = reach_with_level(services, peer, limit).await?;
-    Ok(remote)
-}
-
-/// As [`reach`], with the feature level of that cluster.
 #[tandem_common::boxed]
-async fn reach_with_level(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<(Arc<RemoteCluster>, u32)> {
+pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<Arc<RemoteCluster>> {
     let remote = connection_to(services, peer, limit).await?;
-    let (found, level) = identify_with_level(services, &remote, limit).await?;
+    let found = identify(services, &remote, limit).await?;
     if found.uuid != peer.uuid {
         return Err(Error::unreachable(format!("another cluster answers at the address of cluster [{}]", peer.name)));
     }
-    Ok((remote, level))
-}
-
-/// Asks the other cluster of a group for its feature level.
-///
-/// # Errors
-/// It does not answer within `limit`.
-pub async fn peer_feature_level(services: &CcrServices, group: &Group, limit: Duration) -> Result<u32> {
-    let (_, level) = reach_with_level(services, &group.peer, limit).await?;
-    Ok(level)
+    Ok(remote)
 }
 
 /// Whether a cluster of the name of `peer` answers on a connection and `peer` on none, as after it was rebuilt from empty disks.

@@ -8,7 +8,6 @@ pub(crate) mod replay;
 pub(crate) mod revocation;
 pub(crate) mod split_brain;
 
-pub use connections::peer_feature_level;
 pub(crate) use connections::{connection_for, connection_to, describe, forget, identify, is_replaced, reach};
 
 use std::sync::Arc;

@@ -15,7 +15,8 @@ pub(crate) fn is_active_partner(state: &ClusterState, uuid: &str) -> bool {
 
 /// Refuses all further calls of the cluster with this UUID.
 pub(crate) async fn revoke(services: &CcrServices, context: &Context, uuid: &str) -> Result<()> {
-    services.cluster.submit(context, Command::Revocation(Revocation::Revoke(uuid.to_owned()))).await.map(drop)
+    services.cluster.submit(context, Command::Revocation(Revocation::Revoke(uuid.to_owned()))).await?;
+    Ok(())
 }
 
 /// Names the secrets that stay on the disks of a former standby. Pure.

@@ -42,8 +42,8 @@ pub(crate) fn start(services: &CcrServices) {
 
 async fn keep_comparing(services: CcrServices, alias: String) {
     loop {
-        let has_split = |state: &ClusterState| (!state.promotions.splits.is_empty()).then_some(());
-        services.cluster.wait_for(&Context::background(ACTION).within(IDLE_INTERVAL - INTERVAL), has_split).await;
+        let has_split = |state: &ClusterState| !state.promotions.splits.is_empty();
+        services.cluster.wait_until(&Context::background(ACTION).within(IDLE_INTERVAL - INTERVAL), has_split).await;
         clock::sleep(INTERVAL).await;
         if let Err(error) = compare(&services, &alias).await {
             log::debug!(alias, %error, "splits were not compared");

@@ -147,7 +147,8 @@ pub async fn allow(services: &CcrServices, context: &Context, cluster_uuid: Stri
     }
     roles::require_each(services, context, roles::START, &patterns)?;
     let consent = Consent { patterns, subject: context.subject.clone(), until_millis: clock::wall_millis() + CONSENT_MILLIS };
-    submit(&services.cluster, OperationCommand::Allow(cluster_uuid, consent)).await.map(drop)
+    submit(&services.cluster, OperationCommand::Allow(cluster_uuid, consent)).await?;
+    Ok(())
 }
 
 /// Requires what a cluster's user needs for the steps of `operation`, so that no step fails for a missing permission after writes have

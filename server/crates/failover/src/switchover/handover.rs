@@ -103,7 +103,8 @@ async fn check_witness(services: &CcrServices, state: &ClusterState, scope: &Sco
         ))
     };
     let remote = peers::connection_to(services, witness, IDENTIFY_LIMIT).await.map_err(refused)?;
-    peers::identify(services, &remote, IDENTIFY_LIMIT).await.map(drop).map_err(refused)
+    peers::identify(services, &remote, IDENTIFY_LIMIT).await.map_err(refused)?;
+    Ok(())
 }
 
 /// Checks that this cluster leads the indices, and leads them for the caller alone. Pure.
@@ -119,7 +120,9 @@ fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()
     }
 
     if let Scope::Indices(indices) = &asked.scope {
-        indices.pairs.iter().try_for_each(|pair| state.index(&pair.here).map(drop))?;
+        for pair in &indices.pairs {
+            state.index(&pair.here)?;
+        }
     }
 
     for index in members(state, &asked.scope) {
@@ -180,7 +183,9 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
         return Ok(consent.subject.clone());
     }
 
-    match serde_json::from_str::<User>(&asked.credentials.user).ok().filter(|_| state.may_hold_writes(&caller.uuid, &caller.name)) {
+    let is_allowed = state.may_hold_writes(&caller.uuid, &caller.name);
+    let user = if is_allowed { serde_json::from_str::<User>(&asked.credentials.user).ok() } else { None };
+    match user {
         // Tokens and addresses mean nothing in another cluster.
         Some(user) => {
             let kind = if user.kind == UserKind::Admin { UserKind::Admin } else { UserKind::Mapped };
@@ -226,7 +231,8 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
         let last = |shard| {
             let is_started = state.is_primary_started(&index.uuid, shard);
             let is_full = state.primary_node(&index.uuid, shard).and_then(|node| nodes.get(node)).is_some_and(|node| node.is_full);
-            match primaries.get(&(index.uuid.clone(), shard)).filter(|_| is_started) {
+            let primary = if is_started { primaries.get(&(index.uuid.clone(), shard)) } else { None };
+            match primary {
                 // The operations that wait for space cannot be sent, and their requests have failed.
                 Some(copy) if is_full && !acknowledges_early => Ok(copy.stats.global_checkpoint),
                 Some(copy) => Ok(copy.stats.max_seq_no),

@@ -29,8 +29,8 @@ impl<'a> LeftOut<'a> {
     /// Refuses to lead while a paused follower has writes that its leader has lost. `connection` leads to the leader.
     pub(super) fn refuse_lost_history(&self, connection: &str, is_meant: &dyn Fn(&str) -> bool) -> Result<()> {
         let lost = self.state.replications.iter().find(|(name, entry)| {
-            let is_lost = matches!(PauseCause::of(&entry.reason), PauseCause::HistoryLost | PauseCause::LeaderPutBack);
-            is_lost && !entry.is_running() && entry.leader_alias == connection && is_meant(name)
+            let is_lost = matches!(entry.pause_cause(), Some(PauseCause::HistoryLost | PauseCause::LeaderPutBack));
+            is_lost && entry.leader_alias == connection && is_meant(name)
         });
         let Some((name, _)) = lost else { return Ok(()) };
         Err(Error::illegal_argument(format!(

@@ -54,5 +54,6 @@ async fn submit(cluster: &ClusterService, command: OperationCommand) -> Result<A
 
 /// Changes an operation, unless it has advanced since `seen`.
 async fn change(services: &CcrServices, seen: &Operation, progress: Progress) -> Result<()> {
-    submit(&services.cluster, OperationCommand::Change(seen.id.clone(), seen.position, progress)).await.map(drop)
+    submit(&services.cluster, OperationCommand::Change(seen.id.clone(), seen.position, progress)).await?;
+    Ok(())
 }

@@ -108,7 +108,8 @@ async fn attempt_step(services: &CcrServices, operation: &Operation, waited: Dur
 
 /// Tells the leader that an operation has failed or was cancelled, so that it takes writes when a client sees the end.
 async fn retreat(services: &CcrServices, operation: &Operation) -> Attempt {
-    if let Some(group) = operation.scope.group().filter(|_| operation.has_done(Step::Drain))
+    if let Some(group) = operation.scope.group()
+        && operation.has_done(Step::Drain)
         && let Err(error) = election::reclaim::drop_claim(services, group).await
     {
         log::warn!(id = operation.id, %error, "the claim of a switchover that has ended stays until it expires");

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::primary_stats;
+use tandem_action::monitor::copy_stats::primary_stats;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::drain::{has_versions, is_copied};
@@ -43,7 +43,7 @@ impl WriteStops {
 pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Option<Status>> {
     let scope = match &operation.scope {
         Scope::Group(definition) => {
-            // The overrides are this cluster's. A leader of release 0.12 would take them as its own.
+            // The overrides are this cluster's, so the leader does not get them.
             let mut definition = Arc::clone(definition);
             Arc::make_mut(&mut Arc::make_mut(&mut definition).group.rule).settings = tandem_common::Settings::new();
             Scope::Group(definition)
@@ -99,7 +99,10 @@ fn followers<'a>(state: &'a ClusterState, scope: &Scope) -> BTreeMap<&'a IndexUu
 /// left out. Pure.
 pub(super) fn withheld_alias(state: &ClusterState, scope: &Scope) -> Option<String> {
     followers(state, scope).into_values().find_map(|(name, entry)| {
-        let withheld = withheld::describe(state, entry).filter(|_| state.copy_awaiting_aliases(name).is_none())?;
+        let withheld = withheld::describe(state, entry)?;
+        if state.copy_awaiting_aliases(name).is_some() {
+            return None;
+        }
         Some(format!(
             "[{name}] cannot lead while {withheld}; delete that index, after a _stop if it is a follower, or remove the alias if it has it"
         ))

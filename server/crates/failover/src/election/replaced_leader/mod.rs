@@ -62,7 +62,8 @@ pub(crate) fn start(services: &CcrServices) {
     services.tasks.clone().spawn("replaced-leader", async move {
         let reconcile = |state: &ClusterState| {
             let group = state.group_that_asks_standby();
-            let wanted = group.filter(|_| services.cluster.is_manager() && services.cluster.is_member());
+            let is_asker = group.is_some() && services.cluster.is_manager() && services.cluster.is_member();
+            let wanted = if is_asker { group } else { None };
             let key = |group: &Group| (group.peer.uuid.clone(), group.promotions, state.incarnations.current().id);
             asking.reconcile(wanted.map(|group| (key(group), ())), |_, ()| keep_asking(services.clone()));
             if group.is_some() { clock::until_tick() } else { Duration::from_secs(3_600) }
@@ -153,7 +154,8 @@ impl Inquiry<'_> {
         group::submit(self.services, &Context::background(ACTION).within(CALL_TIMEOUT), command).await?;
 
         let standby = &group.peer.name;
-        match promoted.filter(|_| promoted != group.promoted_standby()) {
+        let news = if promoted == group.promoted_standby() { None } else { promoted };
+        match news {
             Some(PromotedStandby::Successor(None)) => {
                 log::warn!(standby, "the standby has replaced this cluster, which now refuses writes")
             }

@@ -4,7 +4,7 @@ use super::{ACTION, CALL_TIMEOUT};
 use crate::peers;
 use crate::peers::calls::{self, Forks};
 use std::collections::BTreeMap;
-use tandem_action::requests::{CopyStats, ForkStats, primary_stats};
+use tandem_action::monitor::copy_stats::{CopyStats, ForkStats, primary_stats};
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
@@ -60,7 +60,12 @@ async fn primaries<'a>(services: &CcrServices, state: &'a ClusterState, group: &
 
     let mut found = Vec::with_capacity(members.len());
     for index in members {
-        let mut primary = |shard| stats.remove(&(index.uuid.clone(), shard)).filter(|_| state.is_primary_started(&index.uuid, shard));
+        let mut primary = |shard| {
+            if !state.is_primary_started(&index.uuid, shard) {
+                return None;
+            }
+            stats.remove(&(index.uuid.clone(), shard))
+        };
         let copies: Option<Vec<CopyStats>> = (0..index.number_of_shards()).map(&mut primary).collect();
         let inactive = || Error::UnavailableShards { reason: format!("[{}] has a primary shard that is not active", index.name) };
         found.push((&**index, copies.ok_or_else(inactive)?));

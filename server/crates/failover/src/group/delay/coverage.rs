@@ -18,7 +18,11 @@ const SILENCE_MILLIS: i64 = 3_000;
 /// Returns the time from which the newest consistent point of `group` may be outdated, if the leader changed while it was out of contact
 /// before `new`. `heard_millis` is when the leader was last known to be at the newest point. Pure.
 pub(crate) fn gap_before(group: &Group, new: &NewPoint, heard_millis: Option<i64>) -> Option<i64> {
-    let before = group.points.newest().filter(|_| group.may_hold_back() && !(new.changed.is_empty() && new.gone.is_empty()))?;
+    let is_unchanged = new.changed.is_empty() && new.gone.is_empty();
+    if is_unchanged || !group.may_hold_back() {
+        return None;
+    }
+    let before = group.points.newest()?;
     let heard = before.at_millis.max(heard_millis.unwrap_or(i64::MIN));
     (new.at_millis.saturating_sub(heard) > SILENCE_MILLIS).then(|| heard + GRACE_MILLIS)
 }

@@ -95,7 +95,10 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
 
 async fn reconcile_group(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_delayed() {
-        return match group.points.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
+        if group.is_paused() {
+            return Ok(());
+        }
+        return match group.points.due(group.options.apply_delay) {
             Some(due) => release(services, context, state, group, Some(due)).await,
             None => Ok(()),
         };

@@ -101,7 +101,7 @@ pub async fn plan(
             let deletion = state.groups.get(group).filter(|found| found.is_delayed()).map(|found| deletion_of(state, found, index));
             deletion.is_some_and(|deletion| deletion.is_none_or(|deletion| deletion.is_superseded))
         };
-        services.cluster.wait_for(&waiting, |state| (!is_open(state)).then_some(())).await;
+        services.cluster.wait_until(&waiting, |state| !is_open(state)).await;
     }
 
     let attempt = || async {

@@ -3,7 +3,7 @@
 use super::release::missing_at;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_action::requests::primary_stats;
+use tandem_action::monitor::copy_stats::primary_stats;
 use tandem_common::{Context, IndexUuid};
 use tandem_following::CcrServices;
 use tandem_following::sections::DelayStatus;
@@ -77,7 +77,7 @@ fn reach(state: &ClusterState, group: &Group, uuids: &[IndexUuid], primaries: &P
     let indices: Vec<&IndexMetadata> = uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).map(Arc::as_ref).collect();
 
     // The node of a primary may apply a release before this one does, so being as far as the due consistent point is no sign of a copy.
-    let due = group.points.due(group.options.apply_delay).filter(|_| !group.is_paused());
+    let due = if group.is_paused() { None } else { group.points.due(group.options.apply_delay) };
     let is_ahead = |index: &IndexMetadata| {
         group.is_delayed() && [oldest, due.unwrap_or(oldest)].into_iter().all(|point| is_past(state, index, point, primaries))
     };

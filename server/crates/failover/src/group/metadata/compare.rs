@@ -71,7 +71,7 @@ pub(super) fn compare<'a>(
 
     let mut followed = BTreeSet::new();
     for (name, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
-        let index = state.index_by_uuid(&entry.follower_uuid).filter(|_| !entry.has_failed());
+        let index = if entry.has_failed() { None } else { state.index_by_uuid(&entry.follower_uuid) };
         let is_same_cluster = entry.leader_cluster.is_empty() || entry.leader_cluster == group.peer.uuid;
         let mut remove = |reason| found.removed.push((entry.follower_uuid.clone(), reason));
         match (listed.get(&entry.leader_uuid), index) {
@@ -83,7 +83,9 @@ pub(super) fn compare<'a>(
             (None, Some(_)) if !is_same_cluster && names.contains(&entry.leader_index) => {}
             (None, Some(_)) if !is_same_cluster => remove(Some(RetiredReason::NotOnLeader)),
             (None, Some(index)) if state.holds_back(index) && group.has_follower(name, entry) => {
-                found.deleted.extend((!entry.is_marked_deleted()).then(|| index.uuid.clone()));
+                if !entry.is_marked_deleted() {
+                    found.deleted.push(index.uuid.clone());
+                }
             }
             (None, Some(_)) if entry.has_lost_history() => remove(Some(RetiredReason::Deleted)),
             (None, Some(_)) => remove((!DELETE_WITH_LEADER.get(state)).then_some(RetiredReason::Deleted)),
@@ -115,7 +117,10 @@ pub(super) fn compare<'a>(
 /// a strict index an operator decides.
 pub(super) fn needs_repair(state: &ClusterState, group: &Group, entry: &ReplicationEntry, now_millis: i64) -> bool {
     let is_automatic = group.options.standby && entry.is_running() && state.maintenance_until(&group.name, now_millis).is_none();
-    let Some(index) = state.index_by_uuid(&entry.follower_uuid).filter(|_| is_automatic) else { return false };
+    if !is_automatic {
+        return false;
+    }
+    let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { return false };
     let is_strict = || {
         let has_own_limit = index.settings.get(ALONE_AFTER.key).is_some();
         let limit = if has_own_limit { ALONE_AFTER.get(&index.settings) } else { group.options.alone_after.limit };
@@ -134,7 +139,7 @@ fn was_restored(entry: &ReplicationEntry, listed: &LeaderIndex) -> bool {
 impl<'a> Differences<'a> {
     fn member(&mut self, listed: &'a LeaderIndex, index: &'a IndexMetadata, entry: &'a ReplicationEntry) {
         let Some(leader) = &listed.metadata else { return };
-        if entry.is_paused() && PauseCause::of(&entry.reason) != PauseCause::Lacking {
+        if entry.pause_cause().is_some_and(|cause| cause != PauseCause::Lacking) {
             self.unfollowed.insert(index.wanted_name().to_owned(), format!("its follower is paused: {}", entry.reason));
         } else {
             self.wanted.push(Wanted { listed, leader, name: index.wanted_name().to_owned(), here: Here::Member(index, entry) });
@@ -155,9 +160,9 @@ impl<'a> Differences<'a> {
         }
 
         let here = match (present, entry) {
-            (None, _) => match local_stream(state, &name).filter(|_| group.is_delayed() && !is_first) {
-                Some(stream) => Err(format!("data stream [{stream}] exists, and may hold writes that the leader lacks")),
-                None => Ok(Here::Nothing),
+            (None, _) => match local_stream(state, &name) {
+                Some(stream) if group.is_delayed() && !is_first => Err(format!("data stream [{stream}] exists, and may hold writes that the leader lacks")),
+                _ => Ok(Here::Nothing),
             },
             (Some(_), Some(entry)) if !group.would_start(&name, entry) => {
                 Err(format!("index [{name}] follows [{}:{}]; stop that replication first", entry.leader_alias, entry.leader_index))

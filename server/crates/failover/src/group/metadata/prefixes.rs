@@ -33,5 +33,6 @@ pub(super) async fn take(services: &CcrServices, group: &str, offered: &[String]
     }
     let context = Context::with_timeout(Subject::Node, ACTION, COMMIT_LIMIT);
     let command = RehearsalCommand::NoteLeader(group.to_owned(), offered.iter().cloned().collect());
-    services.cluster.submit(&context, Command::Rehearsal(Box::new(command))).await.map(drop)
+    services.cluster.submit(&context, Command::Rehearsal(Box::new(command))).await?;
+    Ok(())
 }

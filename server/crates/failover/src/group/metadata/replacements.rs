@@ -185,7 +185,9 @@ impl<'a> View<'a> {
         }
 
         let mut replacement = Replacement { index, aliases: self.aliases_of(listed), ..earlier.cloned().unwrap_or_default() };
-        if let Some(copy) = self.whole.get(&listed.uuid).filter(|_| earlier.is_none()) {
+        if earlier.is_none()
+            && let Some(copy) = self.whole.get(&listed.uuid)
+        {
             replacement.own_aliases = copy.aliases.keys().cloned().collect();
         }
 
@@ -193,7 +195,7 @@ impl<'a> View<'a> {
         let resized = resized.filter(|uuid| !uuid.as_str().is_empty());
         replacement.is_filled |= resized.is_some() || listed.metadata.as_ref().is_some_and(|leader| leader.is_restored());
         let mut sources = Sources::new();
-        if let Some(uuid) = resized.filter(|_| is_new) {
+        if is_new && let Some(uuid) = resized {
             sources.extend(self.earlier.get(&uuid).into_iter().flat_map(|replacement| replacement.sources.clone()));
             sources.extend(self.whole.get(&uuid).map(|index| source(index)));
         }
@@ -220,7 +222,8 @@ impl<'a> View<'a> {
 
         // A source is a member, or has had to give up its name. It may have gained aliases since it became one.
         let own = self.members.get(&listed.uuid).map(|(index, _)| &index.uuid);
-        replacement.sources.retain(|uuid, source| match self.state.index_by_uuid(uuid).filter(|_| Some(uuid) != own) {
+        replacement.sources.retain(|uuid, source| match self.state.index_by_uuid(uuid) {
+            _ if Some(uuid) == own => false,
             Some(index) if !self.state.is_leader_index(index) => {
                 source.aliases.extend(index.aliases.clone());
                 let leader = self.state.replications.get(&index.name).map(|entry| &entry.leader_uuid);

@@ -46,7 +46,9 @@ pub(in crate::group) async fn run(services: &CcrServices, name: &str) {
 
         // The consistent point task reports a leader that cannot be reached.
         let message = failure.filter(|error| !error.is_retryable()).map(Error::to_string);
-        if let Some(error) = message.as_ref().filter(|_| message != logged) {
+        if message != logged
+            && let Some(error) = &message
+        {
             log::warn!(group = name, error, "cannot take the metadata of a group");
         }
         logged = message;
@@ -65,7 +67,9 @@ pub(in crate::group) async fn run(services: &CcrServices, name: &str) {
 /// Pauses a group whose leader was restored from a backup, so that an operator decides what to do. If the commit fails, the next round
 /// tries again.
 async fn pause(services: &CcrServices, name: &str, error: &Error) {
-    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason: PauseCause::LeaderPutBack.reason(&error.to_string()) });
+    let cause = PauseCause::LeaderPutBack;
+    let reason = cause.reason(&error.to_string());
+    let command = GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason, cause: Some(cause) });
     log::error!(group = name, %error, "a replication group is paused");
     _ = submit(services, &Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT), command).await;
 }
@@ -93,7 +97,9 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
     match there {
         Some(there) => {
             let before = std::mem::replace(cursor, take(services, state, &group.name, &there).await?);
-            if let Some(leader_index) = cursor.awaits_other_copy.as_ref().filter(|_| before.awaits_other_copy.is_none()) {
+            if before.awaits_other_copy.is_none()
+                && let Some(leader_index) = &cursor.awaits_other_copy
+            {
                 log::warn!(
                     group = group.name,
                     leader_index,

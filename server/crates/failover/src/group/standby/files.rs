@@ -61,9 +61,10 @@ pub(crate) async fn check_with_copies(settings: Settings, there: &Definitions) -
 /// Builds the analyzers with the `incoming` files. Blocks.
 fn build(settings: &Settings, incoming: BTreeMap<String, Arc<str>>) -> Result<()> {
     INCOMING.set(incoming);
-    let built = AnalyzerRegistry::new(settings).map(drop);
+    let built = AnalyzerRegistry::new(settings);
     INCOMING.take();
-    built
+    built?;
+    Ok(())
 }
 
 /// Reads the files that the members and the templates name. Blocks. A file that is too large or cannot be read is left out; the standby

@@ -35,7 +35,7 @@ fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEnt
 
 /// Commits each state that the leader reports through `told`, for as long as the future is polled.
 #[tandem_common::boxed]
-pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
+pub(crate) async fn cache_sync_state(cluster: &ClusterService, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
     let mut told = told;
     loop {
         let latest = *told.borrow_and_update();
@@ -68,7 +68,7 @@ pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64,
 
 /// Drops the cached sync state of an index whose leader index is gone, since nothing waits for it any more.
 #[tandem_common::boxed]
-pub(crate) async fn drop_note(cluster: &ClusterService, index: &str, epoch: u64) {
+pub(crate) async fn clear_sync_state(cluster: &ClusterService, index: &str, epoch: u64) {
     if noted(&cluster.state(), index).is_none() {
         return;
     }
@@ -135,7 +135,8 @@ pub(crate) async fn give_up_copy(services: &CcrServices, context: &Context, inde
     let Some((entry, noted)) = noted(&state, index) else { return Ok(()) };
     let note = NotePart { index: index.to_owned(), epoch: entry.epoch, noted: Some(noted.abandoned()) };
     services.cluster.submit(context, command(SynchronousCommand::Note(note))).await?;
-    ask(services, &entry.leader_alias, about(entry, Some(Change::GiveUp(true))), CHANGE_LIMIT).await.map(drop)
+    ask(services, &entry.leader_alias, about(entry, Some(Change::GiveUp(true))), CHANGE_LIMIT).await?;
+    Ok(())
 }
 
 /// Asks the leader to stop waiting for a follower index that this cluster does not have, or is about to retire.
@@ -144,7 +145,8 @@ pub(crate) async fn give_up_copy(services: &CcrServices, context: &Context, inde
 /// The leader does not agree.
 pub(crate) async fn give_up(services: &Services, alias: &str, leader: wire::ShardRef, follower_index_uuid: String) -> Result<()> {
     let request = wire::ChangeSynchronousRequest { index: Some(leader), follower_index_uuid, change: Some(Change::GiveUp(true)) };
-    ask(services, alias, request, CHANGE_LIMIT).await.map(drop)
+    ask(services, alias, request, CHANGE_LIMIT).await?;
+    Ok(())
 }
 
 fn about_rule(rule: &FollowRule, change: Change) -> wire::ChangeSynchronousRequest {
@@ -164,7 +166,8 @@ pub(crate) async fn put_rule(services: &Services, _context: &Context, rule: &Fol
         excludes: rule.excludes.clone(),
         follower_pattern: rule.follower_pattern.clone(),
     };
-    ask(services, &rule.leader_alias, about_rule(rule, Change::PutRule(asked)), CHANGE_LIMIT).await.map(drop)
+    ask(services, &rule.leader_alias, about_rule(rule, Change::PutRule(asked)), CHANGE_LIMIT).await?;
+    Ok(())
 }
 
 /// Tells the leader that a synchronous rule is deleted. If the leader is unreachable, the deletion proceeds with a warning.

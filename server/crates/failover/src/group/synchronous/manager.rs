@@ -98,7 +98,9 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         let keys: BTreeSet<String> = wanted.keys().chain(state.synchronous.parts_of(&index.uuid).map(|(key, _)| key)).cloned().collect();
         for key in keys {
             let wanted = wanted.remove(&key);
-            if let Some(goal) = case(state, index, &key, wanted.clone()).goal().filter(|_| state.is_replicable(index)) {
+            if let Some(goal) = case(state, index, &key, wanted.clone()).goal()
+                && state.is_replicable(index)
+            {
                 goals.entry(index.uuid.clone()).and_modify(|other| *other = goal.max(*other)).or_insert(goal);
             }
             parts.push((&**index, key, wanted));

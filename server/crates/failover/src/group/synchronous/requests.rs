@@ -119,8 +119,10 @@ pub(super) async fn reports(services: &CcrServices, context: &Context, state: &C
 #[tandem_common::boxed]
 async fn local_reports(services: &CcrServices, version: u64, goals: &[(IndexUuid, Goal)]) -> Result<Vec<ShardReport>> {
     let context = Context::with_timeout(Subject::Node, super::ACTION, CATCH_UP_WAIT);
-    let applied = services.cluster.wait_for(&context, |state| (state.version >= version).then_some(())).await;
-    applied.ok_or_else(|| Error::Timeout { reason: format!("version [{version}] of the cluster state has not arrived") })?;
+    let is_applied = services.cluster.wait_until(&context, |state| state.version >= version).await;
+    if !is_applied {
+        return Err(Error::Timeout { reason: format!("version [{version}] of the cluster state has not arrived") });
+    }
 
     let state = services.cluster.state();
     let mut running = Vec::new();

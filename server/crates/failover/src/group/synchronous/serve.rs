@@ -103,9 +103,9 @@ async fn delete_rule(cluster: &ClusterService, context: &Context, cluster_uuid: 
     cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
     let is_released = |state: &ClusterState| {
         let mut indices = state.indices.values().filter(|index| state.synchronous.part(&index.uuid, cluster_uuid).is_some());
-        indices.all(|index| state.synchronous_followers(index).contains_key(cluster_uuid)).then_some(())
+        indices.all(|index| state.synchronous_followers(index).contains_key(cluster_uuid))
     };
-    cluster.wait_for(&Context::with_timeout(Subject::Node, context.action, RELEASE_WAIT), is_released).await;
+    cluster.wait_until(&Context::with_timeout(Subject::Node, context.action, RELEASE_WAIT), is_released).await;
     Ok(())
 }
 

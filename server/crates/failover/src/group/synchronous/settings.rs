@@ -137,8 +137,8 @@ async fn release(
 }
 
 async fn is_followed_soon(services: &CcrServices, context: &Context, index: &IndexMetadata, version: u64) -> bool {
-    let is_followed = |now: &ClusterState| now.first_write_blocker(index, version).is_none().then_some(());
-    clock::timeout(FOLLOW_TIMEOUT, services.cluster.wait_for(context, is_followed)).await.flatten().is_some()
+    let is_followed = |now: &ClusterState| now.first_write_blocker(index, version).is_none();
+    clock::timeout(FOLLOW_TIMEOUT, services.cluster.wait_until(context, is_followed)).await == Some(true)
 }
 
 fn follower_name<'a>(state: &'a ClusterState, fence: &'a WriteFence) -> &'a str {

@@ -40,7 +40,10 @@ pub(super) fn after_shutdown(
     let group = state.group_of_leader(index).filter(|group| group.peer.uuid == key)?;
     let notice = *services.memory::<ShutdownNotices>().0.lock().get(&group.name)?;
     let last = links.iter().filter(|link| link.follower.is_in(key)).max_by_key(|link| (link.is_open, link.heard))?;
-    inherited_limit(group, index).filter(|_| !last.is_open && last.heard < notice + EXIT_TIME_MAX)
+    if last.is_open || last.heard >= notice + EXIT_TIME_MAX {
+        return None;
+    }
+    inherited_limit(group, index)
 }
 
 /// Returns for how long the disk of this node has worked. A follower cannot be blamed for a longer wait: it may have been unable to copy a

@@ -5,7 +5,7 @@ use crate::peers;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::primary_stats;
+use tandem_action::monitor::copy_stats::primary_stats;
 use tandem_common::{Context, IndexUuid};
 use tandem_following::CcrServices;
 use tandem_following::sections::{SynchronousState, SynchronousStatus};

@@ -17,7 +17,10 @@ const RETURN_WAIT_MILLIS: u64 = 30_000;
 
 /// Returns the `alone_after` that a member has from its group; `None` if it is strict or has its own.
 pub(super) fn inherited_limit(group: &Group, index: &IndexMetadata) -> Option<Duration> {
-    group.options.alone_after.limit.filter(|_| index.settings.get(ALONE_AFTER.key).is_none())
+    if index.settings.get(ALONE_AFTER.key).is_some() {
+        return None;
+    }
+    group.options.alone_after.limit
 }
 
 /// Amends the changes that were decided for each index by itself.
@@ -32,7 +35,7 @@ pub(super) fn amend(state: &ClusterState, changes: &mut Vec<SetFollowerPart>, no
         let parts: BTreeMap<&IndexUuid, &FollowerPart> =
             members.filter_map(|index| Some((&index.uuid, state.synchronous.part(&index.uuid, standby)?))).collect();
 
-        let part_of = |change: &SetFollowerPart| parts.get(&change.index).filter(|_| change.cluster == *standby);
+        let part_of = |change: &SetFollowerPart| if change.cluster == *standby { parts.get(&change.index) } else { None };
         let moves = |change: &SetFollowerPart, from: PartState, to: PartState| {
             part_of(change).is_some_and(|part| part.state == from) && change.next.as_ref().is_some_and(|(next, _)| *next == to)
         };

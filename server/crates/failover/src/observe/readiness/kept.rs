@@ -125,7 +125,9 @@ async fn look(services: &CcrServices, newest: &mut BTreeMap<String, LastReadines
     for Look { key, found, .. } in &looks {
         let Some(kept) = state.last_readiness.get(key) else { continue };
         if let Some(found) = found {
-            newest.extend(agree(kept, found).then(|| (key.clone(), found.clone())));
+            if agree(kept, found) {
+                newest.insert(key.clone(), found.clone());
+            }
         } else if let Some(last) = newest.get(key).filter(|last| last.at_millis > kept.at_millis && agree(kept, last)) {
             changes.insert(key.clone(), Some(last.clone()));
         }
@@ -146,7 +148,9 @@ async fn news(services: &CcrServices, looks: &[Look]) -> Changes {
             None => members::list(services, &context, alias, None, ASK_LIMIT).await.is_ok(),
         };
         answers.insert(alias, answers_still);
-        changes.extend(answers_still.then(|| (key.clone(), found.clone())));
+        if answers_still {
+            changes.insert(key.clone(), found.clone());
+        }
     }
     changes
 }

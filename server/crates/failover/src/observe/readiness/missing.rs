@@ -13,8 +13,10 @@ use tandem_state::last_readiness::LastReadiness;
 /// Fills in [`Findings::last_known`], [`Findings::late_writes`] and [`Findings::will_be_missing`] of a group.
 pub(super) fn add_to_group(services: &CcrServices, context: &Context, found: &mut GroupReadiness) {
     let state = services.cluster.state();
-    let late_writes =
-        state.groups.get(&found.name).filter(|_| !found.takeover.is_in_sync).map(|group| late_writes::of_group(&state, group));
+    let late_writes = match state.groups.get(&found.name) {
+        Some(group) if !found.takeover.is_in_sync => Some(late_writes::of_group(&state, group)),
+        _ => None,
+    };
     add(services, context, &Group::rule_name(&found.name), late_writes, &mut found.findings);
 }
 
@@ -31,7 +33,9 @@ fn add(services: &CcrServices, context: &Context, key: &str, late_writes: Option
         findings.last_known = services.cluster.state().last_readiness.get(key).map(|kept| LastReadiness::clone(kept));
         findings.late_writes = late_writes;
     }
-    if let Some(kept) = findings.last_known.as_mut().filter(|_| !access::is_unlimited(&services.access, context)) {
+    if let Some(kept) = &mut findings.last_known
+        && !access::is_unlimited(&services.access, context)
+    {
         withhold(kept, &roles::shown(services, context));
     }
     findings.will_be_missing =

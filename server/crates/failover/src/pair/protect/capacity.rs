@@ -10,8 +10,9 @@ use super::tiers::{self, TierDemand};
 use super::{GROUP, Request, Share};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
+use tandem_action::monitor::copy_stats::copy_stats;
 use tandem_action::monitor::node_stats;
-use tandem_action::requests::{GetRecoveries, copy_stats};
+use tandem_action::monitor::recovery::GetRecoveries;
 use tandem_common::settings;
 use tandem_common::settings::catalogue::{
     ALLOCATION_EXCLUDE, ALLOCATION_INCLUDE, ALLOCATION_REQUIRE, AUTO_EXPAND_REPLICAS, DISK_THRESHOLD, NUMBER_OF_REPLICAS,
@@ -87,8 +88,7 @@ pub(super) async fn check(
     let nodes = DataNodes::of(state);
     let held = held_bytes(services, context, &nodes, &indices).await;
     let shards: Vec<WantedShard> = indices.iter().flat_map(|index| index.wanted_shards(state, &nodes, &held)).collect();
-    let unsplit_bytes = indices.iter().map(|index| index.unsplit_bytes(&nodes)).fold(0, u64::saturating_add);
-    if nodes.ids.is_empty() || (unsplit_bytes == 0 && !shards.iter().any(WantedShard::needs_room)) {
+    if nodes.ids.is_empty() || !shards.iter().any(WantedShard::needs_room) {
         return;
     }
     let Some(disks) = disks(services, context, &nodes).await else {
@@ -101,7 +101,7 @@ pub(super) async fn check(
     let shortage_below = |level: DiskLevel| {
         let room = |disk: &DiskUsage| if DISK_THRESHOLD.get(&settings) { watermarks.room_below(level, disk) } else { disk.available };
         let rooms: Vec<u64> = disks.iter().map(room).collect();
-        room::shortage(&rooms, &shards, unsplit_bytes)
+        room::shortage(&rooms, &shards)
     };
 
     // A single node has nowhere to move shards to, and so takes them up to the flood stage. Several take no replica above the low
@@ -154,14 +154,14 @@ impl<'a> ProtectedIndex<'a> {
             summary,
             // A follower may have overrides of its own.
             settings: follower.map_or(settings, |index| Settings::clone(&index.settings)),
-            local: follower.or(local.filter(|_| related.contains(name))),
+            local: if related.contains(name) { follower.or(local) } else { follower },
             is_followed: follower.is_some(),
         }
     }
 
     fn copies(&self) -> usize {
         let range = settings::replicas(AUTO_EXPAND_REPLICAS.key, AUTO_EXPAND_REPLICAS.text(&self.settings)).ok().flatten();
-        // Release 0.12 does not say, and then only the primaries are certain.
+        // Without either setting, only the primaries are certain.
         let replicas = range.map(|(_, most)| most).or_else(|| NUMBER_OF_REPLICAS.explicit(&self.settings)).unwrap_or(0);
         (replicas as usize).saturating_add(1)
     }
@@ -184,14 +184,6 @@ impl<'a> ProtectedIndex<'a> {
             shards.push(WantedShard { index, bytes, copies: self.copies(), allowed_nodes: allowed_nodes.clone(), holders });
         }
         shards
-    }
-
-    /// The bytes to copy if only the total of the index is known, as from release 0.12.
-    fn unsplit_bytes(&self, nodes: &DataNodes) -> u64 {
-        if !self.summary.shard_bytes.is_empty() || self.local.is_some() {
-            return 0;
-        }
-        self.summary.bytes.unwrap_or(0).saturating_mul(self.copies().min(nodes.ids.len()) as u64)
     }
 }
 

@@ -150,7 +150,8 @@ impl Change {
                 Replacement { group: GROUP.to_owned(), credentials: Credentials::of(context, rule.roles.as_ref())?, is_dry_run: false };
             calls::call(services, (rule.leader_alias.as_deref().unwrap_or_default(), leader), Replace(asked), REPLACE_LIMIT).await?;
         }
-        admin::put(services, context, self.request.clone()).await.map(drop)
+        admin::put(services, context, self.request.clone()).await?;
+        Ok(())
     }
 }
 

@@ -38,6 +38,7 @@ pub struct Introduction {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Facts {
+    /// Release 0.13 chooses the options of the group by it.
     pub(super) feature_level: u32,
     pub(super) is_secured: bool,
     pub(super) is_dual_mode: bool,
@@ -46,17 +47,17 @@ pub struct Facts {
     pub(super) trusted_cas: String,
     pub(super) nodes_dn: Vec<String>,
     pub(super) fingerprints: Vec<String>,
-    /// The subject of the certificate of the node that has answered; empty from release 0.11.
+    /// The subject of the certificate of the node that has answered.
     pub(super) subject: String,
-    /// The seeds that it has named itself; empty from release 0.11.
+    /// The seeds that it has named itself.
     pub(super) published_seeds: Vec<String>,
     /// Set by the command line when the operator has given the seeds, which may equal the published ones.
     pub(super) has_given_seeds: bool,
     /// The number of its indices, without those of saved objects.
     pub(super) indices: usize,
-    /// `None` from release 0.11.
+    /// The indices that the group would cover.
     pub(super) inventory: Option<Inventory>,
-    /// The allocation filters of its policies and templates; `None` up to release 0.12, which the command line looks for.
+    /// The allocation filters of its policies and templates. The command line of 0.13 takes a cluster without them for an older one.
     pub(super) tier_demands: Option<Vec<TierDemand>>,
     pub(super) definitions: Option<Digests>,
     pub(super) group: Option<Standing>,

@@ -4,7 +4,7 @@ use super::definition::listed;
 use super::{Request, Share, tiers};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_action::requests::primary_stats;
+use tandem_action::monitor::copy_stats::primary_stats;
 use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
 use tandem_common::units::format_bytes;
 use tandem_common::{Context, HistoryId, Settings};
@@ -20,11 +20,9 @@ pub(super) struct Inventory(BTreeMap<String, IndexSummary>);
 pub(super) struct IndexSummary {
     /// The size of its primaries; `None` unless all have reported.
     pub(super) bytes: Option<u64>,
-    /// The size of each primary without its translog. Empty if `bytes` is `None`, and from release 0.12.
-    #[serde(default)]
+    /// The size of each primary without its translog. Empty if `bytes` is `None`.
     pub(super) shard_bytes: Vec<u64>,
-    /// The settings that give a follower its replicas and its nodes; empty from release 0.12.
-    #[serde(default)]
+    /// The settings that give a follower its replicas and its nodes.
     pub(super) placement: Settings,
     /// The history of its first shard, and the one that this has forked from.
     histories: Vec<HistoryId>,

@@ -413,6 +413,7 @@ impl Links {
         transient.retain(|key, _| state.transient.get(key).is_some());
         let body = Value::from_iter([("persistent", self.settings), ("transient", transient)]);
         // A former standby stays read-only until it follows.
-        cluster_settings::update_despite_block(services, context, body).await.map(drop)
+        cluster_settings::update_despite_block(services, context, body).await?;
+        Ok(())
     }
 }

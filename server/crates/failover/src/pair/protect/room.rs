@@ -43,11 +43,11 @@ impl WantedShard {
     }
 }
 
-/// Returns the shortage, if any. `rooms` has the free bytes of each data node, and `unsplit_bytes` are data whose shards are not known.
-pub(super) fn shortage(rooms: &[u64], shards: &[WantedShard], unsplit_bytes: u64) -> Option<Shortage> {
+/// Returns the shortage, if any. `rooms` has the free bytes of each data node.
+pub(super) fn shortage(rooms: &[u64], shards: &[WantedShard]) -> Option<Shortage> {
     let mut shards: Vec<&WantedShard> = shards.iter().filter(|shard| shard.needs_room()).collect();
     shards.sort_by_key(|shard| Reverse(shard.bytes));
-    certain_shortage(rooms, &shards).or_else(|| placement_shortage(rooms.to_vec(), &shards, unsplit_bytes))
+    certain_shortage(rooms, &shards).or_else(|| placement_shortage(rooms.to_vec(), &shards))
 }
 
 fn certain_shortage(rooms: &[u64], shards: &[&WantedShard]) -> Option<Shortage> {
@@ -63,8 +63,8 @@ fn certain_shortage(rooms: &[u64], shards: &[&WantedShard]) -> Option<Shortage> 
     (needed > room).then_some(Shortage::Primaries { needed, room })
 }
 
-fn placement_shortage(mut rooms: Vec<u64>, shards: &[&WantedShard], unsplit_bytes: u64) -> Option<Shortage> {
-    let mut needed = unsplit_bytes;
+fn placement_shortage(mut rooms: Vec<u64>, shards: &[&WantedShard]) -> Option<Shortage> {
+    let mut needed = 0u64;
     let mut unplaced = 0u64;
     let mut place = |room: &mut u64, bytes: u64| {
         needed = needed.saturating_add(bytes);
@@ -89,7 +89,6 @@ fn placement_shortage(mut rooms: Vec<u64>, shards: &[&WantedShard], unsplit_byte
         }
     }
 
-    let unplaced = unplaced.saturating_add(unsplit_bytes.saturating_sub(total(&rooms)));
     (unplaced > 0).then_some(Shortage::Copies { needed, unplaced })
 }
 
@@ -112,24 +111,22 @@ mod tests {
         };
         let too_large = |bytes, largest_room| Some(Shortage::Shard { index: "a".to_owned(), bytes, largest_room });
         let copies = |needed, unplaced| Some(Shortage::Copies { needed, unplaced });
-        for (case, rooms, shards, unsplit_bytes, expected) in [
-            ("nothing to copy", vec![0], vec![shard(0, 1, &[0], &[])], 0, None),
-            ("an exact fit", vec![10], vec![shard(10, 1, &[0], &[])], 0, None),
-            ("one node has no replicas", vec![10], vec![shard(10, 3, &[0], &[])], 0, None),
-            ("the sum", vec![10], vec![shard(6, 1, &[0], &[]); 2], 0, Some(Shortage::Primaries { needed: 12, room: 10 })),
-            ("one shard", vec![6, 7], vec![shard(10, 1, &[0, 1], &[])], 0, too_large(10, 7)),
-            ("a small tier", vec![5, 100], vec![shard(10, 1, &[0], &[])], 0, too_large(10, 5)),
-            ("a full tier", vec![10, 100], vec![shard(6, 1, &[0], &[]); 2], 0, copies(12, 6)),
-            ("the tier first", vec![11, 10], vec![shard(10, 1, &[0, 1], &[]), shard(9, 1, &[0], &[])], 0, None),
-            ("a replica needs another node", vec![100, 5], vec![shard(10, 2, &[0, 1], &[])], 0, copies(20, 10)),
-            ("a second run", vec![0, 0], vec![shard(10, 2, &[0, 1], &[(0, 0), (1, 0)])], 0, None),
-            ("a copy under way", vec![3], vec![shard(10, 1, &[0], &[(0, 3)])], 0, None),
-            ("its rest", vec![2], vec![shard(10, 1, &[0], &[(0, 3)])], 0, Some(Shortage::Primaries { needed: 3, room: 2 })),
-            ("a missing replica", vec![50, 9], vec![shard(10, 2, &[0, 1], &[(0, 0)])], 0, copies(10, 10)),
-            ("totals that fit", vec![6, 6], vec![], 12, None),
-            ("totals that do not", vec![6, 6], vec![], 13, copies(13, 1)),
+        for (case, rooms, shards, expected) in [
+            ("nothing to copy", vec![0], vec![shard(0, 1, &[0], &[])], None),
+            ("an exact fit", vec![10], vec![shard(10, 1, &[0], &[])], None),
+            ("one node has no replicas", vec![10], vec![shard(10, 3, &[0], &[])], None),
+            ("the sum", vec![10], vec![shard(6, 1, &[0], &[]); 2], Some(Shortage::Primaries { needed: 12, room: 10 })),
+            ("one shard", vec![6, 7], vec![shard(10, 1, &[0, 1], &[])], too_large(10, 7)),
+            ("a small tier", vec![5, 100], vec![shard(10, 1, &[0], &[])], too_large(10, 5)),
+            ("a full tier", vec![10, 100], vec![shard(6, 1, &[0], &[]); 2], copies(12, 6)),
+            ("the tier first", vec![11, 10], vec![shard(10, 1, &[0, 1], &[]), shard(9, 1, &[0], &[])], None),
+            ("a replica needs another node", vec![100, 5], vec![shard(10, 2, &[0, 1], &[])], copies(20, 10)),
+            ("a second run", vec![0, 0], vec![shard(10, 2, &[0, 1], &[(0, 0), (1, 0)])], None),
+            ("a copy under way", vec![3], vec![shard(10, 1, &[0], &[(0, 3)])], None),
+            ("its rest", vec![2], vec![shard(10, 1, &[0], &[(0, 3)])], Some(Shortage::Primaries { needed: 3, room: 2 })),
+            ("a missing replica", vec![50, 9], vec![shard(10, 2, &[0, 1], &[(0, 0)])], copies(10, 10)),
         ] {
-            assert_eq!(shortage(&rooms, &shards, unsplit_bytes), expected, "{case}");
+            assert_eq!(shortage(&rooms, &shards), expected, "{case}");
         }
     }
 }

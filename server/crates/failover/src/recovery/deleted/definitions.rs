@@ -82,14 +82,16 @@ pub(super) async fn restore(
     authorize(services, context, state, &command)?;
 
     let Some(group) = state.followed_standby_group() else { return commit(services, context, context, command).await };
-    let user =
-        Caller::of(services, context).ok().filter(|_| group.options.forward_requests).map(|caller| forwarded_user(services, &caller.user));
+    let user = match Caller::of(services, context) {
+        Ok(caller) if group.options.forward_requests => Some(forwarded_user(services, &caller.user)),
+        _ => None,
+    };
     let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command, user);
     call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
 
     let is_back =
-        |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition).then_some(());
-    if group.is_paused() || services.cluster.wait_for(&own(context), is_back).await.is_none() {
+        |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition);
+    if group.is_paused() || !services.cluster.wait_until(&own(context), is_back).await {
         context.warnings.extend([format!("it is restored on the leader [{}], and has not arrived here yet", group.peer.name)]);
     }
     Ok(())
@@ -175,7 +177,10 @@ pub(crate) async fn restore_for_standby(
 
     // Unlike `require_cluster`, this audits no refusal.
     let may_put = access::Caller::of(&services.access, context).is_none_or(|caller| caller.grants.allows_cluster(roles::PUT_DEFINITIONS));
-    if let Some(user) = user.filter(|_| !is_known && !may_put) {
+    if !is_known
+        && !may_put
+        && let Some(user) = user
+    {
         let asked = forwarding::admit_user(services, context, &user)?;
         authorize(services, &asked, &state, &command)?;
         return commit(services, &asked, &own(context), command).await;
@@ -211,5 +216,6 @@ async fn commit(services: &CcrServices, asked: &Context, context: &Context, comm
             audit::security_changed(&before, asked, old, &old.changes_to(new));
         }
     }
-    outcome.map(drop)
+    outcome?;
+    Ok(())
 }

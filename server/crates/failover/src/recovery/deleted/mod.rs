@@ -94,8 +94,10 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
 
             let name = request.index.unwrap_or_else(|| deleted.name().to_owned());
             let with_aliases = request.include_aliases != Some(false);
-            for alias in deleted.aliases.keys().filter(|_| with_aliases) {
-                access::require_alias_name(&services.access, context, alias)?;
+            if with_aliases {
+                for alias in deleted.aliases.keys() {
+                    access::require_alias_name(&services.access, context, alias)?;
+                }
             }
             let name = retired::reinstate(services, context, deleted, RestoreRetired { uuid: uuid.clone(), name, with_aliases }).await?;
             Ok(("index".to_owned(), name))

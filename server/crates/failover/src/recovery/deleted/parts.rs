@@ -31,7 +31,7 @@ pub(super) fn listed(record: &Arc<DeletedDefinition>, found: LostPart) -> Option
     (!found.is_back()).then(|| LostDefinition {
         record: Arc::clone(record),
         is_conflict: !found.comparison.conflicts.is_empty(),
-        current_digest: found.current_digest().filter(|_| !found.comparison.conflicts.is_empty()),
+        current_digest: if found.comparison.conflicts.is_empty() { None } else { found.current_digest() },
         differs: if has_entries { found.comparison.conflicts } else { Vec::new() },
         lost: has_entries.then_some(Value::Object(found.lost)),
         current: (has_entries && !found.current.is_empty()).then_some(Value::Object(found.current)),
@@ -49,8 +49,10 @@ pub(super) async fn restore(
 ) -> Result<()> {
     let definition = record.definition.clone();
     require(services, context, found.part, &definition.name)?;
-    for alias in found.lost.keys().filter(|_| found.part == Part::Aliases) {
-        access::require_index(&services.access, context, &found.part.permissions()[..1], alias)?;
+    if found.part == Part::Aliases {
+        for alias in found.lost.keys() {
+            access::require_index(&services.access, context, &found.part.permissions()[..1], alias)?;
+        }
     }
     for (index, _) in &found.moves {
         access::require_index(&services.access, context, &found.part.permissions()[..1], index)?;

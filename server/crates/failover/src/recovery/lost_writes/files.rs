@@ -208,7 +208,7 @@ fn read_write(folder: &Path, entry: Entry) -> Result<LostWrite> {
         primary_term: line.op_term,
         version: line.version,
         is_deletion,
-        source: line.source.filter(|_| !is_deletion).map(|source| source.get().to_owned()),
+        source: if is_deletion { None } else { line.source.map(|source| source.get().to_owned()) },
         is_new: entry.is_new,
         fork: entry.fork,
     })

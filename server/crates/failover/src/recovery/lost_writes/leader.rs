@@ -47,7 +47,9 @@ pub(super) async fn submit(services: &CcrServices, context: &Context, batch: Bat
     if let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) {
         return pass_on(services, context, entry, batch).await;
     }
-    if let Some(request) = batch.restore.as_ref().filter(|_| batch.mode == Mode::Write) {
+    if batch.mode == Mode::Write
+        && let Some(request) = &batch.restore
+    {
         return parts::restore_here(services, context, index, request).await.map(|()| Vec::new());
     }
     if index.state == IndexState::Close {
@@ -98,7 +100,8 @@ pub(crate) async fn answer(services: &CcrServices, context: &Context, batch: Bat
     if let Some(user) = &batch.user {
         forwarded::admit(&services.access, context, user)?;
     }
-    let user = batch.user.as_ref().filter(|_| batch.restore.is_some() && state.security.is_some());
+    let runs_as_user = batch.restore.is_some() && state.security.is_some();
+    let user = if runs_as_user { batch.user.as_ref() } else { None };
     let as_user = user.map(|user| forwarding::admit_user(services, context, user)).transpose()?;
     submit(services, as_user.as_ref().unwrap_or(context), Batch { user: None, ..batch }).await
 }
@@ -225,7 +228,9 @@ async fn find_deletions(shard: &IndexShard, lineage: &Lineage, writes: &[LostWri
         let mut deletions: BTreeMap<String, SeqNo> = BTreeMap::new();
         for operation in shard.operations(from, HISTORY_READ_BYTES).await? {
             from = operation.seq_no.next();
-            deletions.extend((operation.kind == LoggedKind::Delete).then_some((operation.id, operation.seq_no)));
+            if operation.kind == LoggedKind::Delete {
+                deletions.insert(operation.id, operation.seq_no);
+            }
         }
         for (id, first, outcome) in &mut creations {
             if deletions.get(*id).is_some_and(|seq_no| *seq_no >= *first) {
@@ -240,7 +245,9 @@ async fn find_deletions(shard: &IndexShard, lineage: &Lineage, writes: &[LostWri
 fn limit_source(outcome: &mut Outcome, shown_bytes: &mut usize) {
     let is_shown = matches!(outcome.verdict, Verdict::Conflict(_)) && *shown_bytes < SHOWN_BYTES_MAX;
     if let Some(current) = &mut outcome.current {
-        current.source = current.source.take().filter(|_| is_shown);
+        if !is_shown {
+            current.source = None;
+        }
         *shown_bytes += current.source.as_ref().map_or(0, String::len);
     }
 }

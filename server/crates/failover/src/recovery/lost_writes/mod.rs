@@ -100,7 +100,7 @@ pub async fn purge(services: &CcrServices, context: &Context, index: &str, force
         None if summary.counts.pending > 0 => Some(format!("[{}] are neither replayed nor discarded", summary.counts.pending)),
         None => (summary.unreadable_lines > 0).then(|| format!("[{}] lines cannot be read", summary.unreadable_lines)),
     };
-    if let Some(obstacle) = obstacle.filter(|_| !force) {
+    if !force && let Some(obstacle) = obstacle {
         return Err(Error::illegal_argument(format!("the lost writes of [{index}] are not purged without [force]: {obstacle}")));
     }
     // A file that was saved meanwhile stays.

@@ -33,9 +33,13 @@ pub(super) fn lost_fields(state: &ClusterState, index: &str) -> Vec<Change> {
 pub(crate) async fn restore_part(services: &CcrServices, context: &Context, request: RestoreDefinition) -> Result<()> {
     let index = request.definition.name.clone();
     let forwards = services.cluster.state().group_of_follower(&index).is_some_and(|group| group.options.forward_requests);
-    let user = Caller::of(services, context).ok().filter(|_| forwards).map(|caller| forwarded_user(services, &caller.user));
+    let user = match Caller::of(services, context) {
+        Ok(caller) if forwards => Some(forwarded_user(services, &caller.user)),
+        _ => None,
+    };
     let batch = Batch { index, mode: Mode::Write, restore: Some(request), user, ..Batch::default() };
-    leader::submit(services, context, batch).await.map(drop)
+    leader::submit(services, context, batch).await?;
+    Ok(())
 }
 
 /// On the leader: restores a part of `index`. A field of another type stays as it is, since no mapping can change it.
@@ -70,8 +74,14 @@ pub(super) async fn restore_here(
             Err(Error::illegal_argument(format!("[{name}] has [{conflicts}] with another type, which cannot be changed")))
         }
         Part::Mapping => put_fields(services, context, name, found.comparison.missing).await,
-        Part::Settings => put_settings::execute(services, context, only(name), Value::Object(found.lost), false).await.map(drop),
-        Part::Index => delete_index::execute(services, context, only(name)).await.map(drop),
+        Part::Settings => {
+            put_settings::execute(services, context, only(name), Value::Object(found.lost), false).await?;
+            Ok(())
+        }
+        Part::Index => {
+            delete_index::execute(services, context, only(name)).await?;
+            Ok(())
+        }
         Part::Aliases => {
             let remove =
                 |index: String, alias: String| AliasAction::Remove { indices: vec![index], aliases: vec![alias], must_exist: Some(false) };
@@ -87,7 +97,8 @@ pub(super) async fn restore_here(
                 }
                 actions.push(AliasAction::Add { indices: vec![name.clone()], aliases: vec![alias], body });
             }
-            aliases::update(services, context, &actions).await.map(drop)
+            aliases::update(services, context, &actions).await?;
+            Ok(())
         }
     }
 }
@@ -152,7 +163,8 @@ fn has_value(source: &Value, path: &str) -> bool {
 
 async fn put_fields(services: &CcrServices, context: &Context, index: &str, fields: Entries) -> Result<()> {
     let body = Entries::from_iter([("properties".to_owned(), Value::Object(fields))]);
-    put_mapping::execute(services, context, only(index), Value::Object(body)).await.map(drop)
+    put_mapping::execute(services, context, only(index), Value::Object(body)).await?;
+    Ok(())
 }
 
 fn only(index: &str) -> IndexNames {
