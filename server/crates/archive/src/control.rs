@@ -85,6 +85,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
     let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());
     let settings = settings_of(&state, &request, key.text())?;
+    let was_encrypted = state.archive.config.as_ref().is_some_and(|config| config.encrypt);
     let repository = services.repositories.get(&state, &settings.repository).await?;
     // A key that only a response shows is lost with that response, and the archive would run with a key that nobody has.
     if is_made && !request.dry_run {

@@ -13,7 +13,6 @@ use super::remote_probe::{self, OtherService};
 use super::remote_settings::{RemoteMode, RemoteSettings};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
@@ -57,8 +56,6 @@ pub struct RemoteCluster {
     nodes: Mutex<Nodes>,
     /// The connections to nodes that have lost their cluster, while calls are open on them.
     left: Mutex<Vec<Weak<Lanes>>>,
-    /// The feature level in the last response to `DescribeCluster`.
-    told_level: AtomicU32,
     counts: Arc<ByteCounts>,
 }
 
@@ -140,7 +137,6 @@ impl RemoteCluster {
             contact: Mutex::default(),
             nodes: Mutex::default(),
             left: Mutex::default(),
-            told_level: AtomicU32::new(0),
             counts: Arc::default(),
         }
     }
@@ -214,11 +210,6 @@ impl RemoteCluster {
         &self.counts
     }
 
-    /// Returns the feature level that the cluster has last told; 0 before level 11.
-    pub fn told_level(&self) -> u32 {
-        self.told_level.load(Ordering::Relaxed)
-    }
-
     /// Sends a `DescribeCluster` request and updates the connection status.
     ///
     /// # Errors
@@ -244,7 +235,6 @@ impl RemoteCluster {
         if self.settings.mode == RemoteMode::Sniff && !response.addresses.is_empty() {
             self.nodes.lock().addresses = response.addresses;
         }
-        self.told_level.store(response.feature_level, Ordering::Relaxed);
         Ok(response.feature_level)
     }
 

@@ -165,9 +165,10 @@ impl Attempt<'_> {
         let change = AuditedChange::by_policy(&services.cluster.state(), &self.context, action, self.policy_id);
         change.trail().add_indices([&index.name]);
         let deleted =
-            services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await.map(drop);
-        change.end_with(&deleted);
-        deleted
+            services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await;
+            change.end_with(&deleted);
+            deleted?;
+            Ok(())
     }
 
     /// A follower's own settings are overrides of its leader's.

@@ -146,7 +146,9 @@ fn rehearsal_json(app: &App, call: &Call, rehearsal: &Rehearsal) -> RehearsalJso
 
 fn branch_json(contents: &Contents) -> BranchJson {
     let Contents { point_millis, indices, shards, left_out, left_out_count } = contents.clone();
-    BranchJson { moment_at: iso_time(point_millis), indices, shards, left_out, left_out_count }
+    let moment_at = iso_time(point_millis);
+
+    BranchJson { moment_at, indices, shards, left_out, left_out_count }
 }
 
 /// The problems were found with the node's own permissions, so they may name anything in either cluster.

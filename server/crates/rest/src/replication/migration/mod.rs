@@ -291,6 +291,7 @@ struct NoteJson {
 impl PlanItemJson {
     fn of(Item { kind, name, verdict, documents, size_in_bytes, notes, .. }: Item) -> Self {
         let notes = notes.into_iter().map(|Note { verdict, subject, reason }| NoteJson { verdict, subject, reason }).collect();
+
         Self { kind, name, verdict, documents, size_in_bytes, notes }
     }
 }

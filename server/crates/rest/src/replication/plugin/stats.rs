@@ -15,6 +15,7 @@ use tandem_state::FollowRule;
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     let get = &[Method::GET];
+
     vec![
         Route::typed(get, "/_plugins/_replication/leader_stats", Action("indices:admin/plugins/replication/index/stats"), &[], leader),
         Route::typed(
