@@ -89,7 +89,7 @@ async fn decide(services: &CcrServices, context: &Context, next: &QueuedIndex, r
     }
 
     let request: AlterRequest = serde_json::from_str(request).map_err(|error| Error::internal(error.to_string()))?;
-    match reason_to_skip(services, context, index, &request).await {
+    match reason_to_skip(services, index, &request) {
         Ok(None) => {}
         Ok(Some(reason)) => return Ok(Attempt::Done(Turn::Skip(reason))),
         // The index has changed since the plan, and the request no longer fits it.

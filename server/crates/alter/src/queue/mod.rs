@@ -13,7 +13,7 @@ use crate::shape;
 use tandem_action::admin::vector_format;
 use tandem_api::alter::AlterRequest;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
-use tandem_common::{Context, Result};
+use tandem_common::Result;
 use tandem_following::CcrServices;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names};
 
@@ -27,8 +27,7 @@ pub(crate) fn is_expression(state: &ClusterState, name: &str) -> bool {
 ///
 /// # Errors
 /// The request does not fit the index.
-#[tandem_common::boxed]
-async fn reason_to_skip(services: &CcrServices, context: &Context, old: &IndexMetadata, request: &AlterRequest) -> Result<Option<String>> {
+fn reason_to_skip(services: &CcrServices, old: &IndexMetadata, request: &AlterRequest) -> Result<Option<String>> {
     if is_system(old) || old.is_branch() {
         return Ok(Some("it is a system index, or belongs to a drill".to_owned()));
     }

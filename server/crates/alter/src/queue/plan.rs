@@ -126,7 +126,7 @@ async fn plan_one(
         return Ok(Planned::Skipped(PIPELINE_HAS_RUN.to_owned()));
     }
 
-    let planned = match reason_to_skip(services, context, index, request).await {
+    let planned = match reason_to_skip(services, index, request) {
         Ok(Some(reason)) => return Ok(Planned::Skipped(reason)),
         Ok(None) => plan::make(services, context, &index.name, request, sample_documents).await,
         Err(error) => Err(error),
