@@ -18,7 +18,7 @@ use http::Method;
 use render::{MomentsJson, group_json, group_promotion_json, group_status_json, joined_json};
 use tandem_api::replication::{GroupJson, GroupPlanJson, GroupPromotionJson, GroupStatusJson, GroupsJson, JoinedJson, ResumedJson};
 use tandem_common::{Action, Result};
-use tandem_failover::observe::readiness;
+use tandem_failover::observe::readiness::missing_after_promotion;
 use tandem_failover::{admin, group, switchover};
 
 const PATH: &str = "/_plugins/_replication/_group/{name}";
@@ -147,7 +147,7 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
 
     // A dry run also tells what the promoted group would lack.
     let alias = app.services.cluster.state().group(name)?.rule.leader_alias.clone();
-    let missing = readiness::missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await;
+    let missing = missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await;
     Json::ok(&GroupPromotionJson { promotion: into_dry_run(body.promotion, missing), ..body })
 }
 

@@ -110,7 +110,7 @@ async fn list(app: App, call: Call) -> Result<Json<OperationsJson>> {
 
 async fn get(app: App, call: Call) -> Result<Json<OperationJson>> {
     let waits_for_completion = call.params.bool("wait_for_completion", false)?;
-    Json::ok(&render(&app, &*switchover::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
+    Json::ok(&render(&app, &*switchover::get(&app.services, &waiting(&call)?, call.value("id"), waits_for_completion).await?))
 }
 
 async fn cancel(app: App, call: Call) -> Result<Json<OperationJson>> {
