@@ -101,7 +101,7 @@ async fn run(services: CcrServices) {
         let resting = Box::pin(async {
             tokio::select! {
                 biased;
-                _ = services.cluster.wait_until(&paused, |state| is_changed(state)) => {}
+                _ = services.cluster.wait_until(&paused, is_changed) => {}
                 () = rounds.wanted(began) => {}
             }
         });

@@ -175,7 +175,7 @@ impl ClusterService {
     pub async fn wait_until_counted(&self, context: &Context, counts: &(dyn Fn(&ClusterState) -> bool + Sync)) -> Result<()> {
         let waiting = Context::with_timeout(tandem_common::Subject::Node, context.action, COUNTED_WAIT);
         let reason = "the leader does not count this cluster yet, or counts another with the same identity; see the status of its failover";
-        if !self.wait_until(&waiting, |state| counts(state)).await {
+        if !self.wait_until(&waiting, counts).await {
             return Err(Error::ShardNotReady { reason: reason.into() });
         }
         Ok(())
