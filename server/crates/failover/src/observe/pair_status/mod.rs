@@ -137,7 +137,7 @@ async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose:
     if purpose == ReportPurpose::Metrics {
         return None;
     }
-    let listing = clock::timeout(LOST_WRITES_TIMEOUT, crate::recovery::lost_writes::list(services, context)).await?.ok()?;
+    let listing = clock::timeout(LOST_WRITES_TIMEOUT, crate::recovery::lost_writes::list(services, context)).await?;
     Some(listing.indices.values().map(|index| index.counts.pending).sum())
 }
 

@@ -67,11 +67,8 @@ pub struct LostIndex {
 }
 
 /// Lists the lost writes of the indices that the caller may read without restriction.
-///
-/// # Errors
-/// The cluster is being upgraded.
 #[tandem_common::boxed]
-pub async fn list(services: &CcrServices, context: &Context) -> Result<Listing> {
+pub async fn list(services: &CcrServices, context: &Context) -> Listing {
     let mut nodes = Nodes::of(services, context);
     let mut indices = BTreeMap::new();
     for (index, files) in readable_files(&mut nodes).await {
@@ -81,7 +78,7 @@ pub async fn list(services: &CcrServices, context: &Context) -> Result<Listing> 
     let state = services.cluster.state();
     let is_listed = |one: &Retired| one.leader.is_none() && access::allows_index(&services.access, context, &READ, &one.index);
     let retired = state.retired_indices().filter(|(_, one)| is_listed(one)).map(|(uuid, one)| (uuid.clone(), Arc::clone(one))).collect();
-    Ok(Listing { indices, retired, failures: nodes.failures })
+    Listing { indices, retired, failures: nodes.failures }
 }
 
 /// Deletes the files of an index on all nodes. Returns the nodes that may still have some.

@@ -67,7 +67,7 @@ struct DiscardBody {
 }
 
 async fn list(app: App, call: Call) -> Result<Json<LostListJson>> {
-    let listing = lost_writes::list(&app.services, &call.context).await?;
+    let listing = lost_writes::list(&app.services, &call.context).await;
     Json::ok(&lost_list_json(listing, lost_definitions(&app.services, &call.context)))
 }
 
