@@ -241,7 +241,7 @@ mod tests {
     fn the_plan_warns_of_data_loss_if_the_leader_is_unreachable() {
         let tandem = json!({"leader": "unreachable", "lag": {"operations": 3, "bytes": 9, "seconds": 12.0}});
         let followers = [follower::sample("a", "SYNCING", &tandem), follower::sample("b", "PAUSED", &json!({}))];
-        let plan = plan(&followers, &[], &[], Duration::ZERO);
+        let plan = plan(&followers, &[], Duration::ZERO);
         assert_eq!(plan.steps, ["End the replication of 2 indices, and open for writes here."]);
         assert!(plan.warnings[0].contains("3 operations") && plan.warnings[0].contains("the last 12s"), "{:?}", plan.warnings);
         assert!(plan.warnings[2].ends_with("missing: b."), "{:?}", plan.warnings);
