@@ -56,7 +56,7 @@ fn stopped(follower: &Follower, protection: &IndexProtection, reason: &str, repo
             report.advise("Mend the cause, and start it again:").command(&format!("replication start {} {leader}", quoted(index)));
         }
         ReplicaState::Paused => {
-            let cause = PauseCause::of(&follower.details.reason);
+            let cause = PauseCause::stored_or_parsed(None, &follower.details.reason);
             let force = if cause.needs_forced_resume() { " --force" } else { "" };
             report.add(if cause == PauseCause::Requested { Warning } else { Problem }, "follower_paused", message);
             report.advise(cause.advice()).command(&format!("replication resume {}{force}", selection(follower)));

@@ -33,6 +33,7 @@ const TARGETS: &[(&str, &str)] = &[
     ("tandem_failover::pair::protect", "tandem_node::ccr::protect"),
     ("tandem_failover::pair", "tandem_node::ccr::pair_operations"),
     ("tandem_failover", "tandem_node::ccr"),
+    ("tandem_following::follower::shard_task::retries", "tandem_node::ccr::follower::shard_task"),
     ("tandem_following", "tandem_node::ccr"),
     ("tandem_index", "tandem_engine::shard"),
     ("tandem_indices", "tandem_node::indices"),

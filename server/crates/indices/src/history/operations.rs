@@ -130,10 +130,6 @@ pub(super) async fn batch(
     // Read the state after the operations, so that it includes every mapping that they need.
     let state = services.cluster.state();
     let index = state.index_by_uuid(&key.0);
-    // A follower in a group does not fetch its mapping itself, so only this error tells it why it cannot continue.
-    if let Some(index) = index.filter(|index| is_for_follower(context, request) && index.mapping.version > request.mapping_version) {
-        index.check_follower_level(request.feature_level)?;
-    }
 
     // Writes that were acknowledged under `async` durability may have been synced since `checkpoint` was read.
     let acknowledged = if request.bytes_max == 0 {
