@@ -3,6 +3,9 @@
 use super::*;
 use crate::operation::LoggedKind;
 use bytes::Bytes;
+use std::path::Path;
+use std::time::Duration;
+use tandem_common::env::fs;
 
 const NO_ROLL: u64 = u64::MAX;
 
