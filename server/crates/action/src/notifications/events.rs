@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::EVENT_CHANNELS;
+use tandem_common::wording::named_group;
 use tandem_common::{Action, Context, units, wording};
 use tandem_state::ClusterState;
 
@@ -42,7 +43,7 @@ impl Event {
         Message::Event(json!({
             "event": self.kind,
             "title": format!("[{}] {}", state.cluster_name, self.title),
-            "message": wording::plain(&wording::as_pair(&self.text)),
+            "message": wording::plain(&self.text),
             "cluster_name": state.cluster_name,
             "cluster_uuid": state.cluster_uuid,
             "time": units::iso_time(clock::wall_millis()),
@@ -100,7 +101,7 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     }
     for group in before.groups.values().filter(|group| promoted(&group.name)) {
         let (name, leader) = (&group.name, &group.peer.name);
-        let text = format!("This cluster has taken over replication group [{name}] from [{leader}], and takes its writes.");
+        let text = format!("This cluster has taken over {} from [{leader}], and takes its writes.", named_group(name));
         events.push(Event {
             kind: "takeover",
             title: "A group was taken over",
