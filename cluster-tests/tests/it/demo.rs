@@ -133,9 +133,22 @@ fn req_sends_nothing_that_a_missing_body_would_widen_to_everything() {
     let folder = tempfile::tempdir().unwrap();
     node.must(201, "PUT", "/a/_doc/1?refresh", Some(&serde_json::json!({})));
 
-    let commands = "mkfifo silent; tandem req POST /a/_update_by_query <> silent";
-    let (_, errors) = run(shell(commands).env("TANDEM_URL", node.url()).current_dir(folder.path()), 1);
+    for commands in [
+        "mkfifo silent; tandem req POST /a/_update_by_query <> silent",
+        r#"true | "$NODE" req POST /a/_update_by_query"#,
+        r#"echo no such file | "$NODE" req POST /a/_update_by_query"#,
+    ] {
+        let (_, errors) = run(shell(commands).env("TANDEM_URL", node.url()).current_dir(folder.path()), 1);
+        assert!(errors.contains("so it is not sent"), "{errors}");
+        assert_eq!(node.must(200, "GET", "/a/_doc/1", None)["_version"], 1);
+    }
 
-    assert!(errors.contains("so it is not sent"), "{errors}");
-    assert_eq!(node.must(200, "GET", "/a/_doc/1", None)["_version"], 1);
+    // The input of a loop is no body, whether it has ended or its producer goes on.
+    let commands = r#"
+        echo a | while read -r name; do "$NODE" req POST "/$name/_update_by_query" --quiet; done
+        while read -r name; do "$NODE" req PUT "/$name" --quiet; kill $!; done < <(echo b; exec sleep 60)
+    "#;
+    let (_, errors) = run(shell(commands).env("TANDEM_URL", node.url()).current_dir(folder.path()), 0);
+    assert!(!errors.contains("waiting for the body"), "{errors}");
+    assert_eq!(node.must(200, "GET", "/a/_doc/1", None)["_version"], 2);
 }

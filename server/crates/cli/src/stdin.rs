@@ -1,12 +1,13 @@
 //! Peeks at standard input without consuming it, because in `… | while read name; do tandem req …` the input belongs to the loop.
 
 use nix::fcntl::{SpliceFFlags, tee};
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::{FileExt as _, FileTypeExt as _};
 use std::os::unix::process::parent_id;
 use std::path::{Path, PathBuf};
+use tandem_common::env::fs;
 
 const PEEK_BYTES: usize = 512;
 /// The programs that stand in a pipeline for the one command that they run.
@@ -30,29 +31,53 @@ pub(crate) fn peek() -> io::Result<Vec<u8>> {
     Ok(first)
 }
 
-/// Whether standard input is the output of the command before this one in a shell's pipeline, and so not merely inherited.
-pub(crate) fn is_end_of_pipeline() -> bool {
-    let Ok(input) = fs::read_link("/proc/self/fd/0") else { return false };
-    if !input.to_string_lossy().starts_with("pipe:") {
-        return false;
+/// Where standard input comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// It is a terminal, a file or a device.
+    NoPipe,
+    /// It is the pipe of the calling script or loop, which other commands share.
+    SharedPipe,
+    /// It is the output of the running command before this one in a shell's pipeline.
+    Producer,
+    /// It is a pipe for this command alone. Its producer has ended, or it is that of `ssh` or of another program that starts commands.
+    OwnPipe,
+}
+
+/// Finds out where standard input comes from.
+pub(crate) fn origin() -> Origin {
+    let Some(pipe) = pipe_of(Path::new("/proc/self"), "fd/0") else { return Origin::NoPipe };
+
+    let mut shell = parent_id();
+    let is_wrapper = |name: Vec<u8>| WRAPPERS.iter().any(|wrapper| wrapper.as_bytes() == name.trim_ascii_end());
+    if fs::read(&folder_of(shell).join("comm")).is_ok_and(is_wrapper) {
+        shell = parent_of(&folder_of(shell)).unwrap_or(shell);
+    }
+    if pipe_of(&folder_of(shell), "fd/0").as_ref() == Some(&pipe) {
+        return Origin::SharedPipe;
     }
 
     // The commands of a pipeline are the children of one shell.
-    let mut shell = parent_id();
-    let parent = PathBuf::from(format!("/proc/{shell}"));
-    if fs::read_to_string(parent.join("comm")).is_ok_and(|name| WRAPPERS.contains(&name.trim_end())) {
-        shell = parent_of(&parent).unwrap_or(shell);
+    for name in fs::list(Path::new("/proc")).unwrap_or_default() {
+        let process = Path::new("/proc").join(name);
+        if pipe_of(&process, "fd/1").as_ref() == Some(&pipe) && parent_of(&process) == Some(shell) {
+            return Origin::Producer;
+        }
     }
-    let is_producer = |process: &Path| {
-        let writes_input = fs::read_link(process.join("fd/1")).is_ok_and(|output| output == input);
-        writes_input && parent_of(process) == Some(shell)
-    };
-    let Ok(processes) = fs::read_dir("/proc") else { return false };
-    processes.flatten().any(|process| is_producer(&process.path()))
+    Origin::OwnPipe
 }
 
-/// Takes the folder of a process in `/proc`.
+fn folder_of(process_id: u32) -> PathBuf {
+    PathBuf::from(format!("/proc/{process_id}"))
+}
+
+/// Returns the name of the pipe that a descriptor of a process is, if it is one.
+fn pipe_of(process: &Path, descriptor: &str) -> Option<PathBuf> {
+    let target = process.join(descriptor).read_link().ok()?;
+    target.to_str()?.starts_with("pipe:").then_some(target)
+}
+
 fn parent_of(process: &Path) -> Option<u32> {
-    let status = fs::read_to_string(process.join("status")).ok()?;
-    status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
+    let status = fs::read(&process.join("status")).ok()?;
+    String::from_utf8_lossy(&status).lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
 }

@@ -5,7 +5,8 @@
 //! by what the request would do without a body.
 
 use super::{ANSWER_WAIT_MAX, Arguments};
-use crate::{complain, stdin};
+use crate::complain;
+use crate::stdin::{self, Origin};
 use std::pin::pin;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -91,7 +92,8 @@ fn body_use(method: &str, path: &str) -> BodyUse {
 pub(super) async fn is_piped(arguments: &Arguments) -> Result<bool> {
     let method = arguments.method.to_ascii_uppercase();
     let body_use = body_use(&method, &arguments.path);
-    let is_in_pipeline = blocking::run(|| Ok(stdin::is_end_of_pipeline())).await?;
+    let origin = blocking::run(|| Ok(stdin::origin())).await?;
+    let is_in_pipeline = origin == Origin::Producer;
     let is_expected = arguments.takes_lines() || (is_in_pipeline && matches!(body_use, BodyUse::Optional | BodyUse::Limiting));
     let wait = match body_use {
         _ if is_expected => ANSWER_WAIT_MAX,
@@ -107,7 +109,15 @@ pub(super) async fn is_piped(arguments: &Arguments) -> Result<bool> {
         first = clock::timeout(wait.saturating_sub(PIPE_WAIT_WRITE), &mut peeked).await;
     }
     if let Some(first) = first.transpose()? {
-        return Ok(begins_as_json(&first, &method) || (arguments.content_type.is_some() && !first.is_empty()));
+        let is_body = begins_as_json(&first, &method) || (arguments.content_type.is_some() && !first.is_empty());
+        // A producer that has failed leaves an empty pipe, or a message.
+        if !is_body && body_use == BodyUse::Limiting && matches!(origin, Origin::Producer | Origin::OwnPipe) {
+            return Err(Error::illegal_argument(
+                "the pipe on standard input has no JSON, and a body would change what the request does, so it is not sent; \
+                 `</dev/null` sends it without one",
+            ));
+        }
+        return Ok(is_body);
     }
 
     let silence = format!("standard input was silent for {wait:?}");
