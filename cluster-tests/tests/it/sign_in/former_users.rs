@@ -65,6 +65,10 @@ fn a_new_user_inherits_nothing_from_a_deleted_one() {
     let append = |name: &str| json!([{"op": "add", "path": "/users/-", "value": name}]);
     node.must(200, "PATCH", &mapping, Some(&append("bob")));
     assert!(!has_role(&ann, "readall"), "a change for another user gives nothing");
+    let files = json!({"rolesmapping": {"readall": {"users": ["ann", "bob"]}}});
+    let imported = node.must(200, "POST", &api("import"), Some(&files));
+    assert!(!has_role(&ann, "readall"), "nor do the files that made the mapping");
+    assert!(imported.to_string().contains("[ann] was listed for a deleted user"), "{imported}");
     node.must(200, "PUT", &mapping, Some(&json!({"users": ["ann"]})));
     assert!(has_role(&ann, "readall"));
 }
@@ -84,6 +88,19 @@ fn a_change_that_leaves_no_administrator_is_refused() {
     for (path, value) in [("/opendistro_security_roles", json!([])), ("/attributes", json!({"enabled": "false"}))] {
         deputy.must(400, "PATCH", &api("internalusers/deputy"), Some(&json!([{"op": "add", "path": path, "value": value}])));
     }
+}
+
+#[test]
+fn saving_a_user_with_the_same_password_is_no_change_of_it() {
+    let node = TestNode::start_secured(NODE, "same-password", &[]);
+    let hash_after = |status: u16, password: &str| {
+        node.must(status, "PUT", &api("internalusers/ann"), Some(&json!({"password": password})));
+        node.must(200, "POST", &api("export"), None)["internalusers"]["ann"]["hash"].as_str().unwrap().to_owned()
+    };
+
+    let first = hash_after(201, PASSWORD);
+    assert_eq!(hash_after(200, PASSWORD), first);
+    assert_ne!(hash_after(200, &format!("{PASSWORD} and more")), first);
 }
 
 #[test]

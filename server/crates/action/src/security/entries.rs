@@ -294,7 +294,10 @@ pub(super) fn hash_of(settings: &Settings, name: &str, body: &Value, existing: O
     // Dashboards sends an empty password for a service account.
     if let Some(password) = body["password"].as_str().filter(|password| !password.is_empty() || !service_accounts::is_service(body)) {
         passwords::check_new(settings, name, password).map_err(Refusal::body)?;
-        return Ok(passwords::hash(password)?);
+        return Ok(match existing {
+            Some(user) => passwords::hash_unless_stored(password, &user.hash)?,
+            None => passwords::hash(password)?,
+        });
     }
     match (body["hash"].as_str().filter(|hash| !hash.is_empty()), existing) {
         (Some(hash), _) => passwords::check_hash(hash).map(|()| hash.to_owned()).map_err(Refusal::body),

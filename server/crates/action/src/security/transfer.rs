@@ -4,7 +4,7 @@ use super::bootstrap::ADMIN;
 use super::caller::{CONFIG_UPDATE, Caller};
 use super::configs::{self, Config};
 use super::edit::{Edited, Mode, edit};
-use super::entries::OWN_FIELDS;
+use super::entries::{FORMER_USERS, OWN_FIELDS};
 use super::{Kind, LiveTokens, Refusal, document};
 use crate::Services;
 use serde_json::{Map, Value, json};
@@ -14,6 +14,7 @@ use tandem_security::audit;
 use tandem_security::authentication::passwords;
 use tandem_security::files::Contents;
 use tandem_state::security::SecurityDocument;
+use tandem_state::standby::OwnEntries;
 
 /// The users that OpenSearch ships, with their names as their passwords.
 const DEMO_USERS: [&str; 7] = ["admin", "anomalyadmin", "kibanaro", "kibanaserver", "logstash", "readall", "snapshotrestore"];
@@ -41,7 +42,7 @@ pub enum Run {
 pub enum Unlisted {
     /// They stay.
     Keep,
-    /// They are deleted, as by `securityadmin.sh`, except `admin`.
+    /// They are deleted, as by `securityadmin.sh`, except `admin` and the roles that replication runs under.
     Delete(LiveTokens),
 }
 
@@ -53,11 +54,12 @@ pub enum Unlisted {
 pub async fn import(services: &Services, context: &Context, contents: Contents, unlisted: Unlisted, run: Run) -> Result<Imported, Refusal> {
     require_admin(services, context)?;
     let settings = Arc::clone(&services.settings);
+    let needed = OwnEntries::of(&services.cluster.state());
     let editor = move |document: &mut SecurityDocument| {
         let former_config = document.config.clone();
         let notes = match unlisted {
             Unlisted::Keep => merge(document, &settings, &contents)?,
-            Unlisted::Delete(tokens) => replace(document, &settings, &contents, tokens)?,
+            Unlisted::Delete(tokens) => replace(document, &settings, &contents, &needed, tokens)?,
         };
         configs::refuse_new_loose_domains(&former_config, &document.config)?;
         Ok(Edited { notes, ..Edited::default() })
@@ -104,20 +106,37 @@ fn contents_of(document: &SecurityDocument) -> Contents {
 }
 
 /// As [`merge`], after deleting the entries that their file lacks.
-fn replace(document: &mut SecurityDocument, settings: &Settings, contents: &Contents, tokens: LiveTokens) -> Result<Vec<String>, Refusal> {
+fn replace(
+    document: &mut SecurityDocument,
+    settings: &Settings,
+    contents: &Contents,
+    needed: &OwnEntries,
+    tokens: LiveTokens,
+) -> Result<Vec<String>, Refusal> {
+    let mut notes = Vec::new();
     let mut removed = Vec::new();
     for kind in Kind::ALL {
         let Some(entries) = contents.get(kind.name()) else { continue };
         for name in kind.stored_names(document) {
             let is_admin = kind == Kind::Users && name == ADMIN;
-            if entries.get(&name).is_none() && !is_admin {
-                kind.remove(document, &name, tokens)?;
-                removed.push((kind, name));
+            if entries.get(&name).is_some() || is_admin {
+                continue;
             }
+            let is_needed = match kind {
+                Kind::Roles => needed.roles.contains(&name),
+                Kind::ActionGroups => needed.action_groups.contains(&name),
+                Kind::Users | Kind::RoleMappings | Kind::Tenants | Kind::NodesDn => false,
+            };
+            if is_needed {
+                notes.push(format!("{} [{name}]: kept, because replication runs under it", kind.name()));
+                continue;
+            }
+            kind.remove(document, &name, tokens)?;
+            removed.push((kind, name));
         }
     }
 
-    let notes = merge(document, settings, contents)?;
+    notes.extend(merge(document, settings, contents)?);
     for (kind, name) in removed {
         kind.check_removed(document, &name)?;
     }
@@ -144,6 +163,7 @@ fn merge_entry(document: &mut SecurityDocument, settings: &Settings, kind: &str,
     match (Kind::ALL.into_iter().find(|known| known.name() == kind), kind, name) {
         (Some(kind), _, _) if kind.is_builtin(name) => note("left out, because it is built in"),
         (Some(Kind::Users), _, _) if has_demo_hash(name, &entry) => note("refused, because its password is the well-known one of the demo"),
+        (Some(Kind::RoleMappings), _, _) => merge_mapping(document, settings, name, entry),
         (Some(kind), _, _) => kind.put(document, settings, name, &entry).map(|()| Vec::new()),
         (None, "config" | "audit", "config") => {
             let (unusable, remarks) = (if kind == "config" { Config::SignIn } else { Config::Audit }).put(document, entry)?;
@@ -157,6 +177,19 @@ fn merge_entry(document: &mut SecurityDocument, settings: &Settings, kind: &str,
     }
 }
 
+/// A file that still lists a deleted user is no decision to give the role to a new user of that name, unless it says so.
+fn merge_mapping(document: &mut SecurityDocument, settings: &Settings, role: &str, mut entry: Value) -> Result<Vec<String>, Refusal> {
+    if entry.is_object() && entry[OWN_FIELDS].is_null() {
+        entry[OWN_FIELDS][FORMER_USERS] = document.former_users_in(role).into();
+    }
+    Kind::RoleMappings.put(document, settings, role, &entry)?;
+
+    let note = |name: String| {
+        format!("[{name}] was listed for a deleted user, so a new one does not get the role. To give it, import once without the name")
+    };
+    Ok(document.former_users_in(role).into_iter().map(note).collect())
+}
+
 fn has_demo_hash(name: &str, entry: &Value) -> bool {
     let hash = entry["hash"].as_str().unwrap_or_default();
     DEMO_USERS.contains(&name) && passwords::check_hash(hash).is_ok() && passwords::verify(name, hash)
@@ -168,6 +201,19 @@ mod tests {
 
     fn merged(document: &mut SecurityDocument, contents: &Value) -> Result<Vec<String>, Refusal> {
         merge(document, &Settings::new(), contents.as_object().unwrap())
+    }
+
+    #[test]
+    fn a_replacement_keeps_the_role_of_replication() {
+        let mut document = SecurityDocument::default();
+        merged(&mut document, &json!({"roles": {"follower": {}, "other": {}}})).unwrap();
+        let needed = OwnEntries { roles: ["follower".to_owned()].into(), ..OwnEntries::default() };
+
+        let files = json!({"roles": {}});
+        let notes = replace(&mut document, &Settings::new(), files.as_object().unwrap(), &needed, LiveTokens::Refuse).unwrap();
+
+        assert_eq!(document.roles.keys().collect::<Vec<_>>(), ["follower"]);
+        assert_eq!(notes, ["roles [follower]: kept, because replication runs under it"]);
     }
 
     #[test]

@@ -44,10 +44,23 @@ pub(super) fn rehash(password: &str, old: &str) -> Result<String> {
     hash_with_salt(password, &salt_after(old))
 }
 
-/// Whether the hash `later` is `earlier`, or has replaced it at a sign-in.
-pub fn is_same_password(earlier: &str, later: &str) -> bool {
+/// Whether two hashes are equal, or one has replaced the other at a sign-in. An import of the same file brings the replaced one back.
+pub fn is_same_password(one: &str, other: &str) -> bool {
     // The form is `$argon2id$version$parameters$salt$hash`.
-    earlier == later || later.split('$').nth(4) == Some(STANDARD_NO_PAD.encode(salt_after(earlier)).as_str())
+    let replaces = |new: &str, old: &str| new.split('$').nth(4) == Some(STANDARD_NO_PAD.encode(salt_after(old)).as_str());
+    one == other || replaces(one, other) || replaces(other, one)
+}
+
+/// Returns `stored` if it is a hash of all of this password, and else a new hash. So saving a user again is no change of its password.
+///
+/// # Errors
+/// As [`hash`].
+pub fn hash_unless_stored(password: &str, stored: &str) -> Result<String> {
+    let is_truncated = is_bcrypt(stored) && password.len() >= BCRYPT_BYTES_MAX;
+    if !is_truncated && verify(password, stored) {
+        return Ok(stored.to_owned());
+    }
+    hash(password)
 }
 
 fn salt_after(hash: &str) -> Vec<u8> {
@@ -198,6 +211,15 @@ mod tests {
         {
             assert!(check_hash(broken).is_err(), "{broken}");
         }
+    }
+
+    #[test]
+    fn a_rehash_and_its_undoing_by_an_import_are_no_change_of_the_password() {
+        let imported = bcrypt::hash("first", 4).unwrap();
+        let rehashed = rehash("first", &imported).unwrap();
+        assert!(is_same_password(&imported, &rehashed));
+        assert!(is_same_password(&rehashed, &imported));
+        assert!(!is_same_password(&rehashed, &hash("second").unwrap()));
     }
 
     #[test]
