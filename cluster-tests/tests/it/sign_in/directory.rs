@@ -89,10 +89,15 @@ fn an_outage_does_not_lift_the_rules_that_a_group_may_give() {
     configure(&node, 200, "authz", json!({"groups": {"authorization_backend": {"type": "ldap", "config": config}}}));
     assert_eq!(who(&ann), "ann", "no group restricts anybody");
 
-    let hidden = json!({"index_patterns": ["*"], "allowed_actions": ["read"], "fls": ["~salary"]});
+    node.must(200, "PUT", "/staff", None);
+    let shipping = json!({"index_patterns": ["logs"], "allowed_actions": ["crud"]});
+    node.must(201, "PUT", &api("roles/shipping"), Some(&json!({"index_permissions": [shipping]})));
+    let shipper = user(&node, "shipper", &["shipping"]);
+    let hidden = json!({"index_patterns": ["staff"], "allowed_actions": ["read"], "fls": ["~salary"]});
     node.must(201, "PUT", &api("roles/intern"), Some(&json!({"index_permissions": [hidden]})));
     node.must(201, "PUT", &api("rolesmapping/intern"), Some(&json!({"backend_roles": ["interns"]})));
     assert_eq!(who(&ann), "503");
+    assert_eq!(who(&shipper), "shipper", "no rule could concern what it reads");
     assert_eq!(who(&node.client()), "admin");
 
     is_down.store(false, Ordering::Relaxed);

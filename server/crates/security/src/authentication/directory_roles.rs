@@ -5,6 +5,7 @@
 use super::ldap::DirectoryRoles;
 use super::{Authenticator, Compiled, Rejection};
 use crate::access::{self, AccessControl};
+use crate::authorization::{ANY_ACTION, restricting_group_roles};
 use std::collections::BTreeSet;
 use tandem_common::security::User;
 use tandem_state::standby::OWN_ADMINISTRATOR;
@@ -33,12 +34,24 @@ impl Authenticator {
 /// `last` are the backend roles that the directory has named for the user before its outage.
 fn depends_on_directory(access: &AccessControl, user: &User, last: Option<BTreeSet<String>>) -> bool {
     let held = access::roles_of(access, user);
-    let Some(last) = last else {
-        let Some(document) = access.cluster.state().security.clone() else { return false };
-        let mut restricting = crate::authorization::restricting_group_roles(&document, &access.settings);
-        return restricting.any(|role| !held.contains(role));
-    };
+    let Some(last) = last else { return may_lack_restriction(access, user, &held) };
     let mut as_before = user.clone();
     as_before.backend_roles.extend(last);
     access::roles_of(access, &as_before) != held
+}
+
+/// Whether a group could put a document or field rule on an index that the user may use with the roles that it holds.
+fn may_lack_restriction(access: &AccessControl, user: &User, held: &BTreeSet<String>) -> bool {
+    let state = access.cluster.state();
+    let Some(document) = &state.security else { return false };
+    let restricting = restricting_group_roles(document, &access.settings);
+    let lacking: BTreeSet<String> = restricting.filter(|role| !held.contains(*role)).cloned().collect();
+    if lacking.is_empty() {
+        return false;
+    }
+
+    let grants = access.authorizer.grants(&state, &access.settings, user);
+    let in_every_group = User { roles: lacking, ..user.clone() };
+    let restricted = access.authorizer.grants(&state, &access.settings, &in_every_group);
+    state.indices.keys().any(|name| grants.allows(&state, ANY_ACTION, name) && restricted.restricts(&state, name))
 }
