@@ -172,6 +172,13 @@ fn a_standby_of_the_earlier_release_admits_no_former_user_and_takes_a_copy_witho
     let readiness = || standby.must(200, "GET", "/_plugins/_replication/_group/standby/_readiness", None);
     eventually_seen(LIMIT, "the standby is ready", readiness, |answer| answer["ready"] == true);
 
+    // A copy under a rule would stop the whole group there.
+    leader.must(200, "PUT", "/staff", Some(&json!({"settings": {"number_of_replicas": 0, "blocks.write": true}})));
+    let hidden = json!({"index_patterns": ["staff"], "allowed_actions": ["read"], "fls": ["~salary"]});
+    leader.must(201, "PUT", &format!("{API}/roles/intern"), Some(&json!({"index_permissions": [hidden]})));
+    let refusal = leader.must(400, "POST", "/staff/_clone/staff-copy", None);
+    assert!(refusal.to_string().contains("Upgrade that cluster first"), "{refusal}");
+
     let disable = json!([{"op": "add", "path": "/attributes/enabled", "value": "false"}]);
     leader.must(200, "PATCH", &format!("{API}/internalusers/disabled"), Some(&disable));
     eventually(LIMIT, "the disabled user is refused", || status_of("disabled", "orders") == 401);
@@ -180,4 +187,5 @@ fn a_standby_of_the_earlier_release_admits_no_former_user_and_takes_a_copy_witho
     let has_user = || standby.client().json("GET", &format!("{API}/internalusers/disabled"), None).unwrap().0 == 200;
     eventually(LIMIT, "the upgraded standby has the disabled user", has_user);
     assert!(standby.must(200, "GET", "/copy/_settings", None).to_string().contains("rules_of"));
+    leader.must(200, "POST", "/staff/_clone/staff-copy", None);
 }

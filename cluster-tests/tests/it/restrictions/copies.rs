@@ -101,6 +101,13 @@ fn a_standby_keeps_the_rules_of_a_copy_and_learns_when_they_are_lifted() {
 
     let ann = clusters.west.client_as("ann", PASSWORD);
     assert_restricted(&clusters.west, &ann, "copy");
+    let remotes = clusters.west.must(200, "GET", "/_remote/info", None);
+    let alias = remotes.as_object().unwrap().keys().find(|alias| alias.contains("east")).unwrap();
+    let start = json!({"leader_alias": alias, "leader_index": "copy", "settings": {RULES_OF: ["other"]},
+        "use_roles": {"leader_cluster_role": "all_access", "follower_cluster_role": "all_access"}});
+    let refusal = clusters.west.must(400, "PUT", "/_plugins/_replication/second/_start", Some(&start));
+    assert!(refusal.to_string().contains("cannot override"), "{refusal}");
+
     clusters.east.must(200, "PUT", "/copy/_settings", Some(&json!({RULES_OF: null})));
     eventually(LIMIT, "the rules are lifted at the standby", || sources(&ann, "copy").len() == 2);
 }

@@ -398,6 +398,7 @@ pub async fn rebootstrap_command(
 #[tandem_common::boxed]
 pub async fn update(cluster: &ClusterService, context: &Context, index: &str, overrides: Settings) -> Result<()> {
     index_settings::check_overrides(&overrides)?;
+    overrides::refuse_other_rules(&overrides)?;
     context.warnings.extend(warnings(&overrides));
     let state = cluster.state();
     resolve::refuse_read_only(&state)?;

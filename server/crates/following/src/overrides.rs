@@ -1,6 +1,6 @@
 //! Validates the settings that override the leader's in a new follower.
 
-use tandem_common::settings::catalogue::{LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE};
+use tandem_common::settings::catalogue::{LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE, RULES_OF};
 use tandem_common::{Error, Result, Settings};
 use tandem_state::{IndexMetadata, settings as index_settings};
 
@@ -13,9 +13,22 @@ pub(crate) const ROUTING: &[&str] =
 /// # Errors
 /// Unknown or private settings, bad values.
 pub fn check(overrides: &Settings) -> Result<()> {
+    refuse_other_rules(overrides)?;
     let mut own = overrides.clone();
     own.remove(LEADER_INDEX.key);
     index_settings::check_create(&own)
+}
+
+/// Keeps the follower of a copy under the document and field rules of that copy's source.
+///
+/// # Errors
+/// The overrides name other sources, or none.
+pub(crate) fn refuse_other_rules(overrides: &Settings) -> Result<()> {
+    // `get` would pass over a `null`.
+    if overrides.iter().any(|(key, _)| key == RULES_OF.key) {
+        return Err(Error::illegal_argument(format!("cannot override [{RULES_OF}]: an administrator changes it at the leader")));
+    }
+    Ok(())
 }
 
 /// Rejects overrides that set a data path or name an analyzer file that this node lacks.

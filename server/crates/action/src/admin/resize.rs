@@ -3,6 +3,7 @@
 use super::block;
 use crate::Services;
 use crate::admin::create_index::{self, CreateIndexResponse, NewIndex};
+use crate::snapshots::restrictions;
 use crate::streams::rollover_body::{object_fields, wrong_type};
 use crate::streams::stats;
 use serde_json::Value;
@@ -177,6 +178,8 @@ pub async fn execute(services: &Services, context: &Context, request: ResizeRequ
     let origin = IndexOrigin::Resize { index: source.name.clone(), uuid: source.uuid.clone() };
     let (mapping, aliases) = (Mapping::clone(&source.mapping), new.own_aliases()?);
     CopySource::new(&state, &source.name, []).pass_rules_on(&state, &request.target, aliases.keys(), &mut settings);
+    let copy = IndexMetadata { name: request.target.clone(), settings: settings.clone().into(), ..IndexMetadata::clone(source) };
+    restrictions::refuse_older_follower(services, context, &state, &copy).await?;
     let index = create_index::new_index(request.target.clone(), uuid.clone(), settings, mapping, aliases, origin);
     let wanted = create_index::parse_active_shards(&state, &index, request.wait_for_active_shards.as_deref())?;
     context.warnings.extend(warnings(&own));

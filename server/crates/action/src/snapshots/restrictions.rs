@@ -2,10 +2,12 @@
 //! more of it all the same.
 
 use crate::Services;
+use crate::ask::{STATS_TIMEOUT, ask};
+use crate::requests::GetFollowerLevels;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::security::{INTERNAL_ATTRIBUTES, User, UserKind};
-use tandem_common::{Context, Result, Settings, blocking, pattern};
+use tandem_common::{Context, Error, Result, Settings, blocking, feature_level, join_all, pattern};
 use tandem_security::access;
 use tandem_security::authorization::{Authorizer, Grants};
 use tandem_state::security::{CopySource, InternalUser, Role};
@@ -24,8 +26,39 @@ pub fn keep<'a>(state: &'a ClusterState, original: &str, aliases: impl IntoItera
     source.pass_rules_on(state, &copy.name, copy.aliases.keys(), Arc::make_mut(&mut copy.settings));
 }
 
+/// Refuses a new copy that a group's follower of an earlier release would show without its rules. That follower is not sent the copy, and
+/// since a group takes its metadata as a whole, the replication of every other index would wait for its upgrade.
+#[tandem_common::boxed]
+pub(crate) async fn refuse_older_follower(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    copy: &IndexMetadata,
+) -> Result<()> {
+    let Some(group) = state.group_of_leader(copy) else { return Ok(()) };
+    if !state.may_inherit_rules(copy) {
+        return Ok(());
+    }
+
+    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, GetFollowerLevels, STATS_TIMEOUT)).collect();
+    let answers = join_all(asked).await;
+    let level = answers.into_iter().flatten().filter_map(|levels| levels.get(&group.peer.uuid).copied()).max();
+    // A follower that has not called is not known to be older, and its outage must not keep anybody from restoring.
+    if level.is_some_and(|level| (1..feature_level::INHERITED_RULES).contains(&level)) {
+        return Err(Error::illegal_argument(format!(
+            "[{}] would keep the document and field rules of its source, which the cluster [{}] of group [{}] cannot enforce. Upgrade \
+             that cluster first, or choose a name that the group excludes",
+            copy.name, group.peer.name, group.name
+        )));
+    }
+    Ok(())
+}
+
 /// Returns the warnings for the indices that get another name or lose an alias. A list has at most `listed_max` names. Only an
 /// administrator gets those of users and roles.
+///
+/// # Errors
+/// A copy would be replicated to a cluster that cannot keep its rules.
 #[tandem_common::boxed]
 pub async fn lifted(services: &Services, context: &Context, restored: Vec<RestoredIndex>, listed_max: usize) -> Result<Vec<String>> {
     let mut renamed = restored;
@@ -34,6 +67,10 @@ pub async fn lifted(services: &Services, context: &Context, restored: Vec<Restor
     if renamed.is_empty() || state.security.is_none() {
         return Ok(Vec::new());
     }
+    for (_, copy) in &renamed {
+        refuse_older_follower(services, context, &state, copy).await?;
+    }
+
     let settings = Arc::clone(&services.settings);
     let effects = blocking::run(move || Ok(compare(&state, &settings, &renamed))).await?;
     let listed = |names: &BTreeSet<String>| {
