@@ -36,7 +36,7 @@ scenarios:
           docs.0.doc._source.attachment.content_type: message/rfc822
           docs.1.doc._source.attachment.content: Tides Ann & Bo
         absent: [docs.0.doc._source.attachment.tandem]
-      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files&refresh=true', body: {data: 'R0lGODlhAQABAA=='}, status: 201}
+      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files&refresh=true', body: {data: 'R0lGODlhAQABAAAAACwAAAAAAQABAAACAUwAOw=='}, status: 201}
       - {do: 'GET /ingest-files/_count?q=_exists_:attachment.tandem.unread', status: 200, match: {count: 1}}
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 
@@ -44,7 +44,7 @@ scenarios:
     steps:
       - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, remove_binary: true, properties: [content_type]}}]}, status: 200}
       - {do: PUT /ingest-files, body: {mappings: {dynamic: strict, properties: {attachment: {properties: {content_type: {type: keyword}}}}}}, status: 200}
-      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files', body: {data: 'R0lGODlhAQABAA=='}, status: 201}
+      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files', body: {data: 'R0lGODlhAQABAAAAACwAAAAAAQABAAACAUwAOw=='}, status: 201}
       - {do: GET /ingest-files/_doc/1, status: 200, match: {_source: {attachment: {content_type: image/gif}}}}
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 

@@ -102,7 +102,11 @@ fn word(document: &[u8], pieces: &[Piece], out: &mut Extracted) -> Result<()> {
     let (mut fields, unpacked) = (Vec::new(), out.unpacked.clone());
     for piece in pieces {
         unpacked.add(piece.length.min(document.len()))?;
-        for letter in decoded(slice(document, piece.at, piece.length).unwrap_or_default(), piece.encoding).chars() {
+        let Some(bytes) = slice(document, piece.at, piece.length) else {
+            out.note_flaw("a part of the text is missing");
+            continue;
+        };
+        for letter in decoded(bytes, piece.encoding).chars() {
             match letter {
                 '\u{13}' => fields.push(true),
                 '\u{14}' => fields.last_mut().into_iter().for_each(|is_instruction| *is_instruction = false),
@@ -134,7 +138,9 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
     .peekable();
     let (mut shared, mut last_row) = (Vec::new(), None);
     let mut dates = CellDates::default();
+    let mut substreams = Substreams::default();
     while let Some((kind, data)) = records.next().filter(|_| !out.is_full()) {
+        substreams.count(kind, data);
         // A number follows the style of its cell.
         let shown = |style: usize, value: f64| dates.shown(style, value).unwrap_or_else(|| value.to_string());
         let double = |at: usize| Some(shown(number::<2>(data, at - 2)?, f64::from_le_bytes(*data.get(at..)?.first_chunk()?)));
@@ -165,7 +171,13 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
                 shared = std::iter::from_fn(|| strings.number::<2>().and_then(|chars| strings.string(chars))).collect();
                 continue;
             }
-            0xfd => number::<4>(data, 6).and_then(|position| shared.get(position)).into_iter().cloned().collect(),
+            0xfd => {
+                let string = number::<4>(data, 6).and_then(|position| shared.get(position));
+                if string.is_none() {
+                    out.note_flaw("the text of a cell is missing");
+                }
+                string.into_iter().cloned().collect()
+            }
             0x204 => text(8, number::<2>(data, 6)).into_iter().collect(),
             0x203 => double(6).into_iter().collect(),
             0x06 if number::<2>(data, 12) != Some(0xffff) => double(6).into_iter().collect(),
@@ -181,8 +193,37 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
             out.push(&value);
         }
     }
+    if !out.is_full() && !substreams.are_whole() {
+        out.note_flaw("a part of the workbook is missing or damaged");
+    }
     out.separate('\n');
     Ok(())
+}
+
+/// Follows the substreams of a workbook: the global one, and one for each sheet. The format has no checksums.
+#[derive(Default)]
+struct Substreams {
+    begun: usize,
+    ended: usize,
+    worksheets: usize,
+    has_zeroed_records: bool,
+}
+
+impl Substreams {
+    fn count(&mut self, kind: usize, data: &[u8]) {
+        match kind {
+            0x809 => self.begun += 1,
+            0x0a => self.ended += 1,
+            0x85 if data.get(5) == Some(&0) => self.worksheets += 1,
+            // Between and after substreams, zeros are padding.
+            0 if self.begun > self.ended => self.has_zeroed_records = true,
+            _ => {}
+        }
+    }
+
+    fn are_whole(&self) -> bool {
+        self.begun > self.worksheets && self.ended >= self.begun && !self.has_zeroed_records
+    }
 }
 
 /// An `RkNumber`.

@@ -33,6 +33,10 @@ pub(super) struct Extracted {
     pub(super) unread: Vec<String>,
     /// The first damage that a reader has gone past. It fails the file when the reader is done.
     pub(super) damage: Option<String>,
+    /// The first sign of damage that viewers tolerate. It fails the file if no text is found.
+    pub(super) flaw: Option<String>,
+    /// Whether a page of a PDF is neither blank nor a picture, so that a lack of text is unexplained.
+    pub(super) has_obscure_pages: bool,
     /// The first reason to think that the bytes hold text which was not read, although the file does not fail.
     pub(super) loss: Option<String>,
     /// It is shared with the files within this one.
@@ -87,6 +91,13 @@ impl Extracted {
     /// Says that the file is damaged.
     pub(super) fn note_damage(&mut self, reason: &str) {
         self.damage.get_or_insert_with(|| reason.to_owned());
+    }
+
+    /// Says that a part of the text may be missing, in a file that is still of use.
+    pub(super) fn note_flaw(&mut self, reason: &str) {
+        self.note(reason);
+        self.flaw.get_or_insert_with(|| reason.to_owned());
+        self.loss.get_or_insert_with(|| reason.to_owned());
     }
 
     /// Adds the text of a part or of a file within this one, but not its properties. `name` may be empty.

@@ -20,6 +20,7 @@ mod rtf;
 mod standard_fonts;
 #[cfg(test)]
 mod tests;
+mod whole;
 mod xml;
 
 use super::{Change, Field, because, change, fail};
@@ -142,9 +143,13 @@ fn read_file(bytes: &[u8], out: &mut Extracted) -> Result<()> {
     }
 
     if !bytes.is_empty() && !out.is_full() && out.content().trim().is_empty() {
+        if let Some(flaw) = out.flaw.take() {
+            return fail(flaw);
+        }
+
         let reason = format!("no text was found in a file of type [{}]", out.content_type);
-        // A file of no known type may be one whose beginning is damaged.
-        if out.content_type == "application/octet-stream" || !out.unread.is_empty() {
+        // Damage that no reader notices also leaves no text.
+        if !out.unread.is_empty() || !whole::is_whole(bytes, out) {
             out.loss.get_or_insert_with(|| reason.clone());
         }
         if out.unread.is_empty() {

@@ -2,9 +2,11 @@
 
 use super::extracted::{Extracted, Unpacked, encrypted, unreadable};
 use super::pdf_font::{Font, PARSED_STREAM_BYTES_MAX, USUAL_WIDTH};
+use flate2::read::ZlibDecoder;
 use lopdf::content::Content;
 use lopdf::{DecompressError, Dictionary, Document, LoadOptions, Object, ObjectId, Stream};
 use std::collections::{HashMap, HashSet};
+use std::io::{self, Read as _};
 use std::rc::Rc;
 use tandem_common::{Result, budget};
 
@@ -15,6 +17,10 @@ const WORD_GAP: f64 = 0.15;
 const LINE_GAP: f64 = 0.6;
 /// A shorter step back places an accent.
 const BACKWARD_GAP: f64 = 2.0;
+/// The end marker of a file is within this many bytes of its end.
+const TRAILER_BYTES: usize = 1_024;
+/// An operator that is added to each content stream. The library stops without an error at what it cannot parse, and so does not reach it.
+const LAST_OPERATOR: &str = "EndOfContent";
 
 type Matrix = [f64; 6];
 
@@ -34,17 +40,50 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
         out.date = date(&text(b"CreationDate")).unwrap_or_default();
     }
     let (fonts, without_text, unpacked) = (HashMap::new(), HashSet::new(), out.unpacked.clone());
-    let mut pages = Pages { document: &document, out, fonts, without_text, unpacked, end: None, right_to_left: Vec::new() };
-    document.page_iter().try_for_each(|page| pages.page(page))
+    let mut pages = Pages { document: &document, out, fonts, without_text, unpacked, end: None, right_to_left: Vec::new(), pictures: 0 };
+    let mut found = 0;
+    for page in document.page_iter() {
+        pages.page(page)?;
+        found += 1;
+    }
+    if out.is_full() {
+        return Ok(());
+    }
+
+    // The library reads on past objects that are missing or damaged.
+    if found == 0 || declared_pages(&document).is_some_and(|declared| declared > found) {
+        out.note_flaw("a page is missing");
+    }
+    if !bytes.windows(5).rev().skip_while(|window| window[4] == 0).take(TRAILER_BYTES).any(|window| window == b"%%EOF") {
+        out.note_flaw("the file breaks off");
+    }
+    Ok(())
 }
 
-/// Called for each object that the library has read.
+fn declared_pages(document: &Document) -> Option<i64> {
+    let tree = dictionary(document, document.catalog().ok()?, b"Pages")?;
+    tree.get_deref(b"Count", document).and_then(Object::as_i64).ok()
+}
+
+/// Whether a stream is deflated, and breaks off or fails its checksum. The library returns what it has unpacked until then.
+fn is_badly_deflated(stream: &Stream, bytes_max: usize) -> bool {
+    let is_deflated = stream.filters().is_ok_and(|filters| filters.first().is_some_and(|filter| *filter == b"FlateDecode"));
+    if !is_deflated || stream.content.is_empty() {
+        return false;
+    }
+    let mut decoder = ZlibDecoder::new(stream.content.as_slice()).take(bytes_max as u64);
+    io::copy(&mut decoder, &mut io::sink()).is_err()
+}
+
+/// Called for each object that the library has read. A picture is replaced by a name, which tells it from an object that is missing.
 fn keep(id: ObjectId, object: &mut Object) -> Option<(ObjectId, Object)> {
     budget::spend(64);
-    match object {
-        Object::Stream(stream) if stream.dict.get(b"Subtype").and_then(Object::as_name).is_ok_and(|kind| kind == b"Image") => None,
-        _ => Some((id, object.clone())),
+    if let Object::Stream(stream) = object
+        && stream.dict.get(b"Subtype").and_then(Object::as_name).is_ok_and(|kind| kind == b"Image")
+    {
+        *object = Object::Name(b"Image".to_vec());
     }
+    Some((id, object.clone()))
 }
 
 /// The library cannot be stopped inside an object, so the budget must have room for all that could begin in `bytes`.
@@ -100,6 +139,8 @@ struct Pages<'a, 'o> {
     end: Option<(f64, f64)>,
     /// The glyphs of Arabic or Hebrew that have been drawn from left to right, and so are read backwards.
     right_to_left: Vec<String>,
+    /// How many pictures have been drawn.
+    pictures: usize,
 }
 
 impl<'a> Pages<'a, '_> {
@@ -112,7 +153,11 @@ impl<'a> Pages<'a, '_> {
         let ancestors = std::iter::successors(document.get_dictionary(id).ok(), |node| dictionary(document, node, b"Parent"));
         let resources = ancestors.take(NESTING_MAX).find_map(|node| dictionary(document, node, b"Resources"));
         let mut content = Vec::new();
-        for stream in document.get_page_contents(id).into_iter().filter_map(|id| document.get_object(id).and_then(Object::as_stream).ok()) {
+        for part in document.get_page_contents(id) {
+            let Ok(stream) = document.get_object(part).and_then(Object::as_stream) else {
+                self.out.note_flaw("a part of a page is missing");
+                continue;
+            };
             content.append(&mut self.unpack(stream)?);
             content.push(b'\n');
         }
@@ -126,7 +171,10 @@ impl<'a> Pages<'a, '_> {
             leading: 0.0,
         };
         self.end = None;
-        self.run(&content, resources, state, 0)?;
+        let is_blank = content.trim_ascii().is_empty();
+        let pictures_before = self.pictures;
+        self.run(content, resources, state, 0)?;
+        self.out.has_obscure_pages |= !is_blank && self.pictures == pictures_before;
         self.add("\n".to_owned());
         Ok(())
     }
@@ -136,24 +184,29 @@ impl<'a> Pages<'a, '_> {
             Err(lopdf::Error::Decompress(DecompressError::MemoryLimitExceeded { .. })) => return Err(Unpacked::exceeded()),
             content => content.inspect_err(|_| self.out.note_damage("a part of a page is damaged")).unwrap_or_default(),
         };
+        if is_badly_deflated(stream, self.unpacked.left() / 2) {
+            self.out.note_flaw("a part of a page is damaged");
+        }
         // Operators take longer to parse than XML, and even an empty stream takes some time.
         self.unpacked.add(2 * content.len().max(stream.content.len()) + 256).map(|()| content)
     }
 
-    fn run(&mut self, content: &[u8], resources: Option<&'a Dictionary>, mut state: State<'a>, depth: usize) -> Result<()> {
-        if !has_text(content) {
+    fn run(&mut self, mut content: Vec<u8>, resources: Option<&'a Dictionary>, mut state: State<'a>, depth: usize) -> Result<()> {
+        if !has_text(&content) {
             return Ok(());
         }
-        require_memory(content)?;
+        require_memory(&content)?;
+        content.extend_from_slice(format!("\n{LAST_OPERATOR}\n").as_bytes());
         let document = self.document;
         let resource =
             |kind: &[u8], name: Option<&Object>| dictionary(document, resources?, kind)?.get_deref(name?.as_name().ok()?, document).ok();
         let (mut saved, mut line, mut text) = (Vec::new(), IDENTITY, IDENTITY);
-        for operation in Content::decode_iter(content).map_while(Result::ok) {
+        for operation in Content::decode_iter(&content).map_while(Result::ok) {
             budget::spend(4);
             let (operator, operands) = (operation.operator.as_str(), operation.operands.as_slice());
             let numbers: Matrix = std::array::from_fn(|at| operands.get(at).and_then(|operand| operand.as_float_f64().ok()).unwrap_or(0.0));
             match operator {
+                LAST_OPERATOR => return Ok(()),
                 "q" => saved.push(state.clone()),
                 "Q" => state = saved.pop().unwrap_or(state),
                 "cm" => state.transformation = product(numbers, state.transformation),
@@ -167,11 +220,11 @@ impl<'a> Pages<'a, '_> {
                     let font = resource(b"Font", operands.first()).and_then(|font| font.as_dict().ok());
                     (state.font, state.size) = (font.map(|font| self.font(font)), numbers[1]);
                 }
-                "Do" if depth < NESTING_MAX => {
-                    if let Some(Object::Stream(form)) = resource(b"XObject", operands.first()) {
-                        self.form(form, resources, state.clone(), depth + 1)?;
-                    }
-                }
+                "Do" if depth < NESTING_MAX => match resource(b"XObject", operands.first()) {
+                    Some(Object::Stream(form)) => self.form(form, resources, state.clone(), depth + 1)?,
+                    Some(_) => self.pictures += 1,
+                    None => self.out.note_flaw("a part of a page is missing"),
+                },
                 _ => {}
             }
             let next_line = match operator {
@@ -191,9 +244,10 @@ impl<'a> Pages<'a, '_> {
                 }
             }
             if self.out.is_full() {
-                break;
+                return Ok(());
             }
         }
+        self.out.note_flaw("a part of a page cannot be read");
         Ok(())
     }
 
@@ -209,7 +263,7 @@ impl<'a> Pages<'a, '_> {
             let matrix = std::array::from_fn(|at| matrix.get(at).and_then(|number| number.as_float_f64().ok()).unwrap_or(IDENTITY[at]));
             state.transformation = product(matrix, state.transformation);
         }
-        self.run(&content, dictionary(self.document, &form.dict, b"Resources").or(outer), state, depth)
+        self.run(content, dictionary(self.document, &form.dict, b"Resources").or(outer), state, depth)
     }
 
     fn font(&mut self, font: &'a Dictionary) -> Rc<Font<'a>> {
@@ -222,7 +276,10 @@ impl<'a> Pages<'a, '_> {
 
     /// Adds the text of a string, and returns the text matrix after it.
     fn show(&mut self, codes: &[u8], state: &State<'a>, mut text: Matrix) -> Matrix {
-        let Some(font) = &state.font else { return text };
+        let Some(font) = &state.font else {
+            self.out.note_flaw("a font is missing");
+            return text;
+        };
         for code in codes.chunks(font.code_bytes) {
             budget::tick();
             let [a, b, c, d, x, y] = product(text, state.transformation);

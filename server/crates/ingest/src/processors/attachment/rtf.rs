@@ -77,6 +77,9 @@ pub(super) fn read(mut rest: &[u8], out: &mut Extracted) -> Result<()> {
         }
     }
     parser.flush();
+    if !outer.is_empty() && !parser.out.is_full() {
+        parser.out.note_flaw("the file breaks off");
+    }
     parser.out.push_char('\n');
     Ok(())
 }

@@ -146,14 +146,36 @@ fn the_dates_of_a_workbook_are_shown_as_dates() {
 
     let record = |kind: u16, data: &[u8]| [&kind.to_le_bytes(), &(data.len() as u16).to_le_bytes(), data].concat();
     let records = [
+        record(0x809, &[]),
         record(0x41e, b"\xa4\0\x0a\0\0yyyy-mm-dd"),
         record(0xe0, &[0, 0, 0, 0]),
         record(0xe0, &[0, 0, 0xa4, 0]),
         record(0x203, &[&[0, 0, 0, 0, 0, 0][..], &45_356_f64.to_le_bytes()].concat()),
         record(0x203, &[&[0, 0, 1, 0, 1, 0][..], &45_356_f64.to_le_bytes()].concat()),
         record(0x27e, &[&[0, 0, 2, 0, 1, 0][..], &(45_357_u32 << 2 | 2).to_le_bytes()].concat()),
+        record(0x0a, &[]),
     ];
     let mut file = cfb::CompoundFile::create(Cursor::new(Vec::new())).unwrap();
     file.create_stream("Workbook").unwrap().write_all(&records.concat()).unwrap();
     assert_eq!(words(&read(file.into_inner().into_inner())), "45356 2024-03-05 2024-03-06");
+}
+
+#[test]
+fn a_workbook_whose_records_are_damaged_would_be_lost_with_its_bytes() {
+    let begin = b"\x09\x08\0\0".as_slice();
+    let end = b"\x0a\0\0\0".as_slice();
+    let sheet = b"\x85\0\x09\0\0\0\0\0\0\0\x01\0A".as_slice();
+    let zeros = [0; 8].as_slice();
+    for (records, is_whole) in [
+        (vec![begin, sheet, end, begin, end, zeros], true),
+        (vec![begin, sheet, end, begin], false),
+        (vec![begin, sheet, end, zeros], false),
+        (vec![begin, sheet, end, begin, zeros, end], false),
+        (vec![zeros], false),
+    ] {
+        let mut file = cfb::CompoundFile::create(Cursor::new(Vec::new())).unwrap();
+        file.create_stream("Workbook").unwrap().write_all(&records.concat()).unwrap();
+        let found = extract(&file.into_inner().into_inner(), 100).and_then(super::refuse_unread_parts);
+        assert_eq!(found.is_ok(), is_whole, "{records:?}");
+    }
 }
