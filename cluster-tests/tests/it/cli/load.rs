@@ -70,7 +70,8 @@ fn a_load_into_an_existing_index_asks_what_the_mapping_does_not_answer() {
     let file = folder.path().join("rows");
     let load = |rows: &str, options: &str| {
         fs::write(&file, rows).unwrap();
-        at(&node, format!("load sales {} --id id {options}", file.display()).trim_end())
+        let refused = folder.path().join("refused");
+        at(&node, format!("load sales {} --id id --refused {} {options}", file.display(), refused.display()).trim_end())
     };
     let properties = json!({"total": {"type": "double"}, "items": {"type": "long"}, "day": {"type": "date"}});
     node.must(200, "PUT", "/sales", Some(&json!({"mappings": {"properties": properties}})));
@@ -87,6 +88,32 @@ fn a_load_into_an_existing_index_asks_what_the_mapping_does_not_answer() {
     load("id;items\n2;12.400\n", "").ends_with(0);
     assert_eq!(node.must(200, "GET", "/sales/_source/1", None)["total"], 12_400);
     assert_eq!(node.must(200, "GET", "/sales/_source/2", None)["items"], 12_400);
+}
+
+#[test]
+fn a_field_that_a_dynamic_template_makes_a_number_is_read_like_a_mapped_one() {
+    let node = TestNode::start(NODE, "templated");
+    let folder = tempfile::tempdir().unwrap();
+    let load = |rows: &str, options: &str| {
+        fs::write(folder.path().join("rows"), rows).unwrap();
+        run(command(&format!("load sales rows --id id {options}")).env("TANDEM_URL", node.url()).current_dir(folder.path()))
+    };
+    let templates = json!([
+        {"amounts": {"match": "*_eur", "mapping": {"type": "double"}}},
+        {"counts": {"match": "*_count", "mapping": {"type": "long"}}},
+        {"written": {"match": "*_kg", "match_mapping_type": "string", "mapping": {"type": "double"}}},
+    ]);
+    node.must(200, "PUT", "/sales", Some(&json!({"mappings": {"dynamic_templates": templates}})));
+
+    load("id;net_eur\n1;12.400\n", "").ends_with(1).says(&["[12.400]", "--decimal"]);
+    load("id;net_kg\n1;12.400\n", "").ends_with(1).says(&["[12.400]", "--decimal"]);
+    load(r#"{"id": 1, "box_count": 0.5}"#, "").ends_with(1).says(&["without their fractions"]);
+    node.must(404, "GET", "/sales/_doc/1", None);
+
+    load("id;net_eur\n1;12.400\n", "--decimal comma").ends_with(0);
+    load("id;box_count\n2;12.400\n", "").ends_with(0);
+    node.must(200, "POST", "/sales/_refresh", None);
+    assert_eq!(node.must(200, "GET", "/sales/_count?q=net_eur:12400+OR+box_count:12400", None)["count"], 2);
 }
 
 #[test]

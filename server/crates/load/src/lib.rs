@@ -64,6 +64,7 @@ mod stray_quotes;
 mod survey;
 mod table;
 mod tally;
+mod templated;
 #[cfg(test)]
 mod tests;
 mod traits;

@@ -63,3 +63,9 @@ pub(crate) fn define(mapping: &mut Value, name: &str, field_type: &str) {
         }
     }
 }
+
+/// Adds a field with its whole definition. The caller has checked that the index would take it.
+pub(crate) fn insert(mapping: &mut Value, name: &str, definition: &Value) {
+    let place = name.split('.').fold(mapping, |parent, part| &mut parent["properties"][part]);
+    place.clone_from(definition);
+}

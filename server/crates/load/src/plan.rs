@@ -7,11 +7,12 @@ use super::conversion::{Conversion, Preview, Reading, SERIAL};
 use super::converter::Converter;
 use super::dates::Order;
 use super::export::{self, ExportHeader};
-use super::mapping::{FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_of, is_object, prefixes, repeat_nesting};
+use super::mapping::{FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_of, insert, is_object, prefixes, repeat_nesting};
 use super::meanings::Target;
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
 use super::survey::Survey;
+use super::templated::DynamicRules;
 use super::traits::Trait;
 use super::{
     Options, Question, clock_changes, common_format, doubts, field_limit, idle_options, misfits, own_format, shared_ids, shown, types,
@@ -117,6 +118,23 @@ impl Plan {
         }
         // An answer about the layout changes the columns, so nothing is asked about them before.
         let layout_questions = plan.questions.len();
+
+        let mut foreseen = destination.mapping.clone();
+        if let Some(rules) = DynamicRules::parse(destination.mapping) {
+            for (name, columns) in &columns {
+                let is_decided = given.contains_key(name) || options.has_date_format(name) || !definition_of(&foreseen, name).is_null();
+                if is_decided || parents.contains(name) {
+                    continue;
+                }
+                let Some(field) = rules.numeric_field(name, columns) else { continue };
+                insert(&mut foreseen, name, &field.definition);
+                if field.needs_string {
+                    insert(&mut plan.mappings, name, &field.definition);
+                }
+            }
+        }
+        let destination = Destination { mapping: &foreseen, ..destination };
+
         let mut planner = Planner { plan, options, destination, given, parents, columns: &columns, is_zone_used: false };
         let mut chosen = IndexMap::new();
         let only_given: Vec<&str> = planner.given.keys().copied().filter(|name| !columns.contains_key(name)).collect();
