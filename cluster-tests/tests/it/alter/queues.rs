@@ -142,3 +142,57 @@ fn a_pipeline_runs_once_on_every_index_whatever_its_definitions() {
     finish(&node, "logs-*");
     assert_eq!(count(202), 20);
 }
+
+/// Starts a node with the pipeline `next`, which adds one to `status`.
+fn node_with_pipeline(name: &str) -> TestNode {
+    let node = TestNode::start(NODE, name);
+    send(&node, 200, "PUT", "/_ingest/pipeline/next", json!({"processors": [{"script": {"source": "ctx.status += 1"}}]}));
+    node
+}
+
+#[test]
+fn an_index_remembers_its_pipeline_through_later_alters() {
+    let node = node_with_pipeline("alter-remembers");
+    add_index(&node, "logs-1", "long", json!({}));
+    for request in [json!({"pipeline": "next"}), json!({"mappings": typed("integer")})] {
+        send(&node, 200, "POST", "/logs-1/_alter", request);
+        assert_eq!(finish(&node, "logs-1")["state"], "done");
+    }
+
+    assert!(send(&node, 400, "POST", "/logs-1/_alter", json!({"pipeline": "next"})).to_string().contains("[again]"));
+    let plan = send(&node, 200, "POST", "/logs-*/_alter?dry_run=true", json!({"pipeline": "next"}));
+    assert_eq!(plan["skipped"][0]["index"], "logs-1", "{plan}");
+}
+
+#[test]
+fn an_index_is_not_skipped_for_a_pipeline_that_was_changed_or_set_later() {
+    let node = node_with_pipeline("alter-changed");
+    add_index(&node, "logs-1", "long", json!({}));
+    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next"}));
+    finish(&node, "logs-*");
+    send(&node, 200, "PUT", "/_ingest/pipeline/next", json!({"processors": [{"script": {"source": "ctx.status += 2"}}]}));
+    let refusal = send(&node, 400, "POST", "/logs-*/_alter", json!({"pipeline": "next"}));
+    assert!(refusal.to_string().contains("another definition"), "{refusal}");
+
+    add_index(&node, "late-1", "long", json!({}));
+    send(&node, 200, "PUT", "/late-1/_settings", json!({"default_pipeline": "next"}));
+    send(&node, 200, "PUT", "/early-1", json!({"mappings": typed("long"), "settings": {"default_pipeline": "next"}}));
+    let request = json!({"pipeline": "next", "mappings": typed("long")});
+    send(&node, 400, "POST", "/late-*/_alter", request.clone());
+    send(&node, 200, "POST", "/early-*/_alter", request);
+}
+
+#[test]
+fn a_queue_skips_an_index_that_has_been_through_the_pipeline_while_it_waited() {
+    let node = node_with_pipeline("alter-overtaken");
+    add_index(&node, "logs-1", "long", json!({}));
+    add_index(&node, "logs-2", "long", json!({}));
+    send(&node, 200, "POST", "/logs-*/_alter", json!({"pipeline": "next", "documents_per_second": 1}));
+    status_when(&node, "logs-*", |status| status["queue"]["current"] == "logs-2");
+    send(&node, 200, "POST", "/logs-1/_alter", json!({"pipeline": "next"}));
+    finish(&node, "logs-1");
+
+    finish(&node, "logs-*");
+    node.must(200, "POST", "/logs-*/_refresh", None);
+    assert_eq!(get(&node, "/logs-*/_count?q=status:201")["count"], 40);
+}

@@ -37,7 +37,8 @@ pub async fn dry_run(services: &CcrServices, context: &Context, index: &str, req
 async fn plan_one(services: &CcrServices, context: &Context, index: &str, request: &AlterRequest) -> Result<(AlterPlan, Box<StartAlter>)> {
     let (mut plan, start) = plan::make(services, context, index, request, SAMPLE_DOCUMENTS).await?;
     let state = services.cluster.state();
-    plan.blockers.extend(repeats::blocker(&state, state.index(index)?, request));
+    let earlier = repeats::earlier_run(&state, state.index(index)?, request);
+    plan.blockers.extend(earlier.map(|run| run.blocker(request)));
     Ok((plan, start))
 }
 

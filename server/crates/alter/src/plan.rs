@@ -2,7 +2,7 @@
 
 use crate::control::{SEARCH, check_rate, reads_all, shown};
 use crate::primaries::{GetDiskSpace, GetFollowers, GetSample, GetTotals, followers};
-use crate::{shape, sink};
+use crate::{repeats, shape, sink};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -81,6 +81,7 @@ pub(crate) async fn make(
         let filtered = old.aliases.iter().filter(|(_, alias)| alias.filter.is_some());
         plan.warnings.extend(filtered.map(|(alias, _)| format!("the filter of alias [{alias}] may match other documents afterwards")));
     }
+    repeats::record(&state, request, &mut new);
     let progress = AlterProgress { mapping_version: old.mapping.version, documents: plan.documents, ..AlterProgress::default() };
     let start = Box::new(StartAlter { source: old.uuid.clone(), settings_version: old.settings_version, target: new, options, progress });
     if state.is_leader_index(old) {

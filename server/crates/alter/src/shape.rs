@@ -14,7 +14,7 @@ use tandem_state::{ClusterState, IndexMetadata};
 
 const PROPERTIES: &str = "properties";
 /// The settings that decide who replicates, manages and writes an index. Both indices must agree on them.
-const SHARED_SETTINGS: [&str; 4] = [BLOCKS_PREFIX, "index.hidden", "index.plugins.", "index.opendistro."];
+const SHARED_SETTINGS: [&str; 5] = [BLOCKS_PREFIX, "index.alter.", "index.hidden", "index.plugins.", "index.opendistro."];
 /// The settings that decide what a query matches.
 const MATCHING_SETTINGS: [&str; 3] = ["index.analysis.", "index.mapping.", "index.query"];
 

@@ -31,7 +31,7 @@ pub struct AlterRequest {
     pub leave_followers: bool,
     /// Whether the caller has checked that document rules, field rules and masks still hold.
     pub accept_access_changes: bool,
-    /// Whether to run the pipeline on an index that has been through it. A queue does not store this, so that 0.13 can read the rest.
+    /// Whether to run the pipeline on an index that has been through it. A queue stores this from feature level 14 on.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub again: bool,
 }

@@ -156,3 +156,9 @@ pub const IDS_REWRITTEN_ELSEWHERE: u32 = 14;
 pub const MIGRATED_AGES: u32 = 14;
 /// A push notices that its target was restored from a snapshot, or rolled over.
 pub const WATCHED_PUSH_TARGETS: u32 = 14;
+/// An index lists the pipelines that alters have run on it.
+pub const RECORDED_PIPELINES: u32 = 14;
+/// The char filters of a new index apply to its synonym rules.
+pub const FILTERED_SYNONYMS: u32 = 14;
+/// A write fails if a pipeline of its index is missing, also one that was named before level 4.
+pub const REQUIRED_PIPELINES: u32 = 14;

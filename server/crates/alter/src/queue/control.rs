@@ -24,7 +24,9 @@ pub(crate) async fn dry_run(services: &CcrServices, context: &Context, name: &st
 pub(crate) async fn start(services: &CcrServices, context: &Context, name: &str, request: &AlterRequest) -> Result<AlterStatus> {
     let (plan, queued) = plan::make(services, context, name, request).await?;
     control::refuse_blocked(&plan)?;
-    let stored = AlterRequest { again: false, ..request.clone() };
+    // Earlier releases refuse a request with this field.
+    let again = request.again && services.cluster.state().feature_level >= tandem_common::feature_level::RECORDED_PIPELINES;
+    let stored = AlterRequest { again, ..request.clone() };
     let queue = AlterQueue {
         id: IndexUuid::random().to_string(),
         request: serde_json::to_string(&stored).map_err(|error| Error::internal(error.to_string()))?,

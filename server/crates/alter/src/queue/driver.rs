@@ -1,7 +1,8 @@
 //! Starts the alter of the next index of a queue, whenever the one before has ended.
 
-use super::reason_to_skip;
+use super::{has_definitions, reason_to_skip};
 use crate::plan::{self, SAMPLE_DOCUMENTS};
+use crate::repeats::{self, EarlierRun, PIPELINE_HAS_RUN};
 use crate::{ACTION, submit};
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -88,6 +89,15 @@ async fn decide(services: &CcrServices, context: &Context, next: &QueuedIndex, r
     }
 
     let request: AlterRequest = serde_json::from_str(request).map_err(|error| Error::internal(error.to_string()))?;
+
+    // Another alter may have run the pipeline since the plan.
+    if let Some(run) = repeats::listed_run(&state, index, &request) {
+        if run == EarlierRun::Same && has_definitions(&state, index, &request) {
+            return Ok(Attempt::Done(Turn::Skip(PIPELINE_HAS_RUN.to_owned())));
+        }
+        return Ok(Attempt::Abort(AbortCause::Failed(Error::illegal_argument(run.blocker(&request)))));
+    }
+
     match reason_to_skip(services, context, index, &request).await {
         Ok(None) => {}
         Ok(Some(reason)) => return Ok(Attempt::Done(Turn::Skip(reason))),

@@ -39,7 +39,9 @@ async fn reason_to_skip(services: &CcrServices, context: &Context, old: &IndexMe
     if let Some(pipeline) = request.pipeline.as_deref() {
         // Any other index is altered, or blocks the plan: to pass it over would leave documents that the pipeline was to change.
         let runs_it = [DEFAULT_PIPELINE.text(&old.settings), FINAL_PIPELINE.text(&old.settings)].contains(&pipeline);
-        let is_as_wanted = runs_it && names_definitions && has_definitions(&state, old, request);
+        // Documents from before the pipeline was set have not been through it.
+        let is_as_created = old.settings_version == 1 && state.alters.get(&old.name).is_none_or(|alter| alter.target != old.uuid);
+        let is_as_wanted = runs_it && is_as_created && names_definitions && has_definitions(&state, old, request);
         return Ok(is_as_wanted.then(|| "it has the definitions, and its writes go through the pipeline".to_owned()));
     }
 

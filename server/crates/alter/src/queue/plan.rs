@@ -4,7 +4,7 @@ use super::{has_definitions, reason_to_skip, templates};
 use crate::control::{ALTER, check_rate};
 use crate::plan::{self, SAMPLE_DOCUMENTS, require_permissions};
 use crate::primaries::GetDiskSpace;
-use crate::repeats::{self, PIPELINE_HAS_RUN};
+use crate::repeats::{self, EarlierRun, PIPELINE_HAS_RUN};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -124,8 +124,8 @@ async fn plan_one(
     sample_documents: usize,
 ) -> Result<Planned> {
     let state = services.cluster.state();
-    let repeat = repeats::blocker(&state, index, request);
-    if repeat.is_some() && has_definitions(&state, index, request) {
+    let earlier = repeats::earlier_run(&state, index, request);
+    if earlier == Some(EarlierRun::Same) && has_definitions(&state, index, request) {
         return Ok(Planned::Skipped(PIPELINE_HAS_RUN.to_owned()));
     }
 
@@ -136,7 +136,7 @@ async fn plan_one(
     };
     match planned {
         Ok((mut plan, _)) => {
-            plan.blockers.extend(repeat);
+            plan.blockers.extend(earlier.map(|run| run.blocker(request)));
             Ok(Planned::Altered(plan))
         }
         Err(Error::IndexNotFound { .. }) => Ok(Planned::Skipped("it was deleted".to_owned())),

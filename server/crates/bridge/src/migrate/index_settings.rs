@@ -15,7 +15,8 @@ use tandem_state::push::Push;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The beginnings of the keys that are about this cluster, its nodes or its policies.
-const OWN: [&str; 12] = [
+const OWN: [&str; 13] = [
+    "index.alter.",
     "index.version.",
     "index.creation_date",
     "index.resize.",

@@ -1,7 +1,7 @@
 //! Settings of ingest pipelines.
 
 use super::int;
-use crate::settings::SettingKind::Text;
+use crate::settings::SettingKind::{List, Text};
 
 settings! {
     OF_INDEX in IndexDynamic;
@@ -9,6 +9,8 @@ settings! {
     DEFAULT_PIPELINE: String = "index.default_pipeline", "_none", Text;
     /// The ingest pipeline that runs last on every write.
     FINAL_PIPELINE: String = "index.final_pipeline", "_none", Text;
+    /// The pipelines that alters have run on the documents. An alter sets it.
+    ALTER_PIPELINES: Vec<String> = "index.alter.pipelines", "", List;
 }
 
 settings! {
