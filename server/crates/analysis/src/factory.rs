@@ -165,7 +165,11 @@ impl<'s> AnalyzerFactory<'s> {
                 let is_original = self.limits.token_rule == Some(TokenRule::Original);
                 let (own, other) =
                     if is_original { (TokenRule::Original, TokenRule::Revised) } else { (TokenRule::Revised, TokenRule::Original) };
-                synonyms(&settings, before, own).or_else(|_| synonyms(&settings, before, other))
+                let read = |before| synonyms(&settings, before, own).or_else(|_| synonyms(&settings, before, other));
+                match read(before) {
+                    Err(_) if self.limits.token_rule == Some(TokenRule::FilteredSynonyms) => read(Before { char_filters: &[], ..before }),
+                    filter => filter,
+                }
             }
             Part::Multiplexer { chains, preserve_original } => {
                 if nesting >= NESTING_MAX {
@@ -237,7 +241,8 @@ impl<'s> AnalyzerFactory<'s> {
             char_filters.push((part, filter));
         }
         // Earlier releases read synonym rules without the char filters, and an index that they could have made must keep its tokens.
-        let of_rules = if char_filters.is_empty() || plugin_components(self.settings).is_empty() {
+        let filters_rules = self.limits.token_rule == Some(TokenRule::FilteredSynonyms);
+        let of_rules = if char_filters.is_empty() || (!filters_rules && plugin_components(self.settings).is_empty()) {
             &char_filters[..0]
         } else {
             char_filters.as_slice()
@@ -317,7 +322,7 @@ fn synonyms(settings: &SynonymSettings, before: Before<'_>, rule: TokenRule) -> 
     let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();
     all.extend(before.filters.iter().filter_map(|named| match rule {
         TokenRule::Original => Some(named.filter.clone()),
-        TokenRule::Revised => filters::for_synonym_rules(&named.type_name, &named.filter),
+        TokenRule::Revised | TokenRule::FilteredSynonyms => filters::for_synonym_rules(&named.type_name, &named.filter),
     }));
     let char_filters = before.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
     let reader = Analyzer { char_filters, ..Analyzer::new(Arc::clone(before.tokenizer), all) };

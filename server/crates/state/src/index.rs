@@ -151,6 +151,14 @@ impl IndexMetadata {
                 feature_level::COMPACT_VECTORS
             )));
         }
+        let rule = self.mapping.token_rule();
+        if level >= feature_level::TOKEN_RULE && rule.at_level(level) != rule {
+            return Err(Error::illegal_argument(format!(
+                "[{}] cannot be followed until all nodes of the follower cluster are upgraded: its synonyms require feature level [{}]",
+                self.name,
+                feature_level::FILTERED_SYNONYMS
+            )));
+        }
         let needed = feature_level::MAPPINGS_AFTER_3_1;
         let unknown = if level < needed { self.mapping.level_12_feature() } else { None };
         let Some(field) = unknown else { return Ok(()) };

@@ -227,7 +227,8 @@ impl NewIndex<'_> {
                 self.name
             )));
         }
-        let command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
+        let mut command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
+        state.filter_synonyms_of(&mut command);
         super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
         Ok(command)
     }
@@ -274,7 +275,8 @@ impl NewIndex<'_> {
 /// # Errors
 /// A bad setting or mapping.
 pub fn on_settings(state: &ClusterState, name: &str, settings: Settings, body: &Value) -> Result<CreateIndex> {
-    let command = NewIndex { name, provided_name: name, body }.on_layers(Layers { settings, ..Layers::default() })?;
+    let mut command = NewIndex { name, provided_name: name, body }.on_layers(Layers { settings, ..Layers::default() })?;
+    state.filter_synonyms_of(&mut command);
     check_index_sort(&command.settings, &command.mapping)?;
     super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
     Ok(command)

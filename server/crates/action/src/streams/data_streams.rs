@@ -64,7 +64,9 @@ pub(crate) fn backing_index(state: &ClusterState, stream: &str, generation: u64,
     layers.mappings.insert(0, below);
     layers.mappings.push(above);
     layers.settings.set(INDEX_HIDDEN.key, "true");
-    NewIndex { name: &name, provided_name: &name, body: &Value::Null }.on_layers(layers)
+    let mut command = NewIndex { name: &name, provided_name: &name, body: &Value::Null }.on_layers(layers)?;
+    state.filter_synonyms_of(&mut command);
+    Ok(command)
 }
 
 /// Returns the data streams that match the names and patterns, or all if none are given.

@@ -42,7 +42,7 @@ impl std::fmt::Debug for Chinese {
 
 impl Chinese {
     pub(super) fn new(section: &Section<'_>) -> Result<Self> {
-        if rule(section.limits.token_rule) == TokenRule::Revised {
+        if !rule(section.limits.token_rule).is_original() {
             return MODEL.get(&SMARTCN, WordModel::load).map(Chinese::Lucene);
         }
         let dictionary = JIEBA_WORDS.get(&JIEBA, |folder| {

@@ -74,6 +74,7 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
     let mut start = api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index);
+    state.filter_synonyms_of(&mut start.index);
     vector_format::choose(services, context, &mut start.index).await;
     Ok(StartReplication { own_history: true, rest: Some(rest), ..start })
 }

@@ -18,6 +18,8 @@ pub enum TokenRule {
     Original,
     /// They give the tokens of OpenSearch.
     Revised,
+    /// Besides, char filters apply to synonym rules. Only an index in which that matters gets it, since earlier releases cannot follow it.
+    FilteredSynonyms,
 }
 
 impl TokenRule {
@@ -26,19 +28,34 @@ impl TokenRule {
         *self == TokenRule::Original
     }
 
-    /// Returns this rule if a cluster of this feature level knows it, and otherwise the original one.
+    /// Returns this rule if a cluster of this feature level knows it, and otherwise the latest one that it knows.
     pub fn at_level(self, level: u32) -> TokenRule {
-        if level >= feature_level::TOKEN_RULE { self } else { TokenRule::Original }
+        if level >= feature_level::FILTERED_SYNONYMS {
+            self
+        } else if level >= feature_level::TOKEN_RULE {
+            self.min(TokenRule::Revised)
+        } else {
+            TokenRule::Original
+        }
     }
 
     /// Notes the rule in settings that serve to build analyzers.
     pub fn mark(self, settings: &mut Settings) {
-        settings.set(KEY, if self.is_original() { "original" } else { "revised" });
+        let name = match self {
+            TokenRule::Original => "original",
+            TokenRule::Revised => "revised",
+            TokenRule::FilteredSynonyms => "filtered_synonyms",
+        };
+        settings.set(KEY, name);
     }
 
     /// Returns the rule that [`Self::mark`] has noted. Settings without one are only validated, or belong to no index.
     pub fn of(settings: &Settings) -> Option<TokenRule> {
-        settings.text(KEY).map(|name| if name == "original" { TokenRule::Original } else { TokenRule::Revised })
+        settings.text(KEY).map(|name| match name {
+            "original" => TokenRule::Original,
+            "filtered_synonyms" => TokenRule::FilteredSynonyms,
+            _ => TokenRule::Revised,
+        })
     }
 }
 

@@ -249,7 +249,7 @@ fn index_json(index: &IndexMetadata, flat: bool) -> Value {
         "rollover_info": index.rollover_info.iter().map(|(name, info)| (name.clone(), info.to_json())).collect::<Map<_, _>>(),
         "system": false,
     });
-    let old_tokens = if index.mapping.token_rule().is_original() { Vec::from_iter(index.revised_components()) } else { Vec::new() };
+    let old_tokens = Vec::from_iter(index.outdated_components());
     if !old_tokens.is_empty() {
         body["tandem"] = serde_json::to_value(OwnIndexJson { old_tokens }).unwrap_or_default();
     }
