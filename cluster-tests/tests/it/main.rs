@@ -64,6 +64,7 @@ mod rest_leaders;
 mod restrictions;
 mod rolling;
 mod scenarios;
+mod search_results;
 mod set_aside;
 mod shard_sizes;
 mod sign_in;

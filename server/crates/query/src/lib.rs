@@ -64,7 +64,7 @@ pub use restriction::Restriction;
 pub use scripts::ScriptFields;
 pub use scripts::trial::ScriptTrial;
 pub use sort::index_sort::check_index_sort;
-pub use sort::{SortOrder, SortSpec, SortValue, check_sort_types};
+pub use sort::{SortOrder, SortSpec, SortValue, check_sort_types, widen_mixed_floats};
 pub use source::{Awaited, Collapse, PointInTime, Rescorer, ScrollCursor, SearchSource, Slice, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits};
 pub use source::{Mmr, MmrReranker};
 pub use statistics::{Statistics, dfs_phase};

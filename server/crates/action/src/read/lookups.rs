@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{ALLOW_EXPENSIVE_QUERIES, DERIVED_FIELDS};
 use tandem_common::{Context, Error, Result, feature_level, json};
-use tandem_query::{Lookup, Query, SearchSource};
+use tandem_query::{Lookup, Query, SearchSource, widen_mixed_floats};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// The maximum number of documents that one search refers to.
@@ -41,6 +41,12 @@ pub(super) async fn resolve_in(
 ) -> Result<()> {
     VectorQueries::count(services, searched, source);
     check_feature_level(services, source)?;
+    if searched.len() > 1 {
+        let state = services.cluster.state();
+        let mappings = searched.iter().filter_map(|name| state.indices.get(*name)).map(|index| &*index.mapping);
+        widen_mixed_floats(&mut source.sort, mappings);
+    }
+
     let mut lookups = Vec::new();
     source.visit_queries(&mut |query: &Query| lookups.extend(query.lookups()));
     filters.iter().chain(source.sort_filters()).for_each(|filter| of_query(filter, &mut lookups));

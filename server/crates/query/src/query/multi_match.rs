@@ -107,6 +107,9 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     if let Some(key) = refused.filter(|_| query.kind == MultiMatchKind::BoolPrefix) {
         return Err(parsing_at(body.close, format!("[{key}] not allowed for type [bool_prefix]")));
     }
+    if query.options.cutoff_frequency.is_some() && query.kind == MultiMatchKind::CrossFields {
+        return Err(parsing_at(body.close, "[cutoff_frequency] is not supported for type [cross_fields]".to_owned()));
+    }
     if query.options.fuzzy.fuzziness.is_some()
         && matches!(query.kind, MultiMatchKind::CrossFields | MultiMatchKind::Phrase | MultiMatchKind::PhrasePrefix)
     {

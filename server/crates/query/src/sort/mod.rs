@@ -268,6 +268,27 @@ impl SortSpec {
     }
 }
 
+/// Sorts a field as `double` if it has 32-bit floats in some indices and more precise numbers in others. Otherwise a sort value would mean
+/// another number in each, and `search_after` would skip or repeat hits.
+pub fn widen_mixed_floats<'m>(specs: &mut [SortSpec], mappings: impl Iterator<Item = &'m Mapping> + Clone) {
+    for spec in specs.iter_mut().filter(|spec| spec.numeric_type.is_none() && spec.computed.is_none()) {
+        let mut has_floats = false;
+        let mut has_precise = false;
+        let mut has_others = false;
+        for (_, leaf) in mappings.clone().filter_map(|mapping| mapping.field(&spec.field)) {
+            match leaf.field_type {
+                FieldType::Float | FieldType::HalfFloat => has_floats = true,
+                FieldType::Double | FieldType::ScaledFloat | FieldType::Long | FieldType::Integer => has_precise = true,
+                FieldType::Short | FieldType::Byte => {}
+                _ => has_others = true,
+            }
+        }
+        if has_floats && has_precise && !has_others {
+            spec.numeric_type = Some(NumericType::Double);
+        }
+    }
+}
+
 /// Checks that the hits of indices with these mappings can be merged.
 ///
 /// # Errors
