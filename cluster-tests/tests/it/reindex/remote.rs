@@ -102,3 +102,20 @@ fn an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
         server.join().unwrap();
     }
 }
+
+#[test]
+fn a_server_that_hides_its_version_is_asked_for_vectors() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let node = TestNode::start_with(NODE, "reindex-unknown", &[&format!("reindex.remote.allowlist={address}")]);
+    let request = from(&format!("http://{address}"), "hunter2");
+    let empty = (200, json!({"hits": {"total": 0, "hits": []}}));
+
+    let server = serve(&listener, vec![(403, json!({})), empty.clone()]);
+    node.must(200, "POST", "/_reindex", Some(&request));
+    assert!(server.join().unwrap()[1].contains(r#""_source":{"exclude_vectors":false}"#));
+
+    let server = serve(&listener, vec![(403, json!({})), (400, json!({})), empty]);
+    node.must(200, "POST", "/_reindex", Some(&request));
+    assert!(server.join().unwrap()[2].contains(r#""_source":true"#));
+}

@@ -45,6 +45,8 @@ enum Dialect {
     Current,
     /// Elasticsearch from 9.2 on, which leaves vectors out of `_source` unless it is asked for them.
     WithoutVectors,
+    /// A server that does not show its version. It is asked for vectors, and counts as [`Self::Current`] if it refuses that.
+    Unknown,
 }
 
 #[derive(Deserialize)]
@@ -113,12 +115,18 @@ impl RemoteScroll {
             self.greetings += 1;
             self.dialect = Some(match self.client.send(self.client.request(Method::GET, &[""], None), Some(&mut permit)).await {
                 Ok(root) => dialect(&serde_json::from_slice(&root).unwrap_or_default()),
-                // A user may be allowed only to search. Only recent servers have roles, so assume the current dialect.
-                Err(error) if error.class() == ErrorClass::Forbidden => Dialect::Current,
+                // A user may be allowed only to search. Only recent servers have roles.
+                Err(error) if error.class() == ErrorClass::Forbidden => Dialect::Unknown,
                 Err(error) => return Err(error),
             });
         }
-        let body = self.client.send(self.page_request(keep_alive), Some(&mut permit)).await?;
+        let body = match self.client.send(self.page_request(keep_alive), Some(&mut permit)).await {
+            Err(error) if error.class() == ErrorClass::Invalid && self.dialect == Some(Dialect::Unknown) && self.scroll_id.is_none() => {
+                self.dialect = Some(Dialect::Current);
+                self.client.send(self.page_request(keep_alive), Some(&mut permit)).await?
+            }
+            sent => sent?,
+        };
         let response = blocking::run(move || serde_json::from_slice::<Response>(&body).map_err(|_| not_a_search_response())).await?;
         let total = response.hits.total.get("value").unwrap_or(&response.hits.total).as_u64().unwrap_or(0);
         if self.scroll_id.is_none() && !self.body.contains_key("terminate_after") {
@@ -152,7 +160,7 @@ impl RemoteScroll {
         } else {
             body.entry("sort").or_insert_with(|| json!(["_doc"]));
         }
-        if self.dialect == Some(Dialect::WithoutVectors) {
+        if matches!(self.dialect, Some(Dialect::WithoutVectors | Dialect::Unknown)) {
             ask_for_vectors(body.entry("_source").or_insert(true.into()));
         }
         with_json(self.client.request(Method::POST, &[&self.indices, "_search"], Some(&query)), &body.into())
