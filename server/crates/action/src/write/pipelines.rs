@@ -47,7 +47,9 @@ struct Plan {
 
 impl Plan {
     fn of_settings(state: &ClusterState, settings: &Settings) -> Plan {
-        let obeyed = |id: &str| named(id).filter(|_| !state.awaited_pipelines.contains(id));
+        // Earlier releases skip a missing pipeline that was named before they ran any.
+        let skips_awaited = state.feature_level < tandem_common::feature_level::REQUIRED_PIPELINES;
+        let obeyed = |id: &str| if skips_awaited && state.awaited_pipelines.contains(id) { None } else { named(id) };
         Plan { first: obeyed(DEFAULT_PIPELINE.text(settings)), last: obeyed(FINAL_PIPELINE.text(settings)) }
     }
 
@@ -354,4 +356,22 @@ pub(super) async fn of_update(
         worker.in_place(&plan, &metadata, &original)
     };
     services.ingest.in_turn(work).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_pipeline_is_skipped_only_while_earlier_releases_skip_it() {
+        let mut settings = Settings::new();
+        settings.set(DEFAULT_PIPELINE.key, "redact");
+        let mut state = ClusterState::default();
+        state.awaited_pipelines.insert("redact".to_owned());
+
+        for (level, expected) in [(13, None), (14, Some("redact"))] {
+            state.feature_level = level;
+            assert_eq!(Plan::of_settings(&state, &settings).first.as_deref(), expected);
+        }
+    }
 }
