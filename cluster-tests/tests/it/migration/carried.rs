@@ -59,3 +59,21 @@ fn an_index_is_refused_if_a_role_hides_documents_or_fields_of_it() {
     let plan = migrate(&node, 3, &["plan"]);
     assert!(plan.contains("a role restricts") && plan.contains("field [secret]"), "{plan}");
 }
+
+#[test]
+fn the_plan_names_the_indices_that_are_overdue_for_deletion() {
+    let (old, node) = old_and_new("");
+    for (index, age) in [("overdue", "1ms"), ("young", "90d")] {
+        // The index never leaves its first state.
+        let stuck = json!({"name": "stuck", "transitions": [{"state_name": "warm", "conditions": {"min_doc_count": 9}}]});
+        let warm = json!({"name": "warm", "transitions": [{"state_name": "gone", "conditions": {"min_index_age": age}}]});
+        let gone = json!({"name": "gone", "actions": [{"delete": {}}]});
+        let policy = json!({"policy": {"description": "", "default_state": "stuck", "states": [stuck, warm, gone]}});
+        old.node.must(201, "PUT", &format!("/_plugins/_ism/policies/{index}"), Some(&policy));
+        create(&old.node, index, 1, 0);
+        old.node.must(200, "POST", &format!("/_plugins/_ism/add/{index}"), Some(&json!({"policy_id": index})));
+    }
+
+    let plan = migrate(&node, 0, &["plan"]);
+    assert!(plan.contains("overdue for deletion") && plan.contains("[overdue]."), "{plan}");
+}

@@ -40,6 +40,7 @@ mod kept;
 mod last_writes;
 mod left_behind;
 mod only_blocked;
+mod overdue;
 mod peculiar;
 mod phases;
 pub mod plan;
@@ -145,6 +146,7 @@ pub async fn plan(services: &CcrServices, context: &Context, alias: &str, select
     let mut plan = plan::make(services, alias, &selection, check).await?;
     plan.refuse_missing(&selection, services.cluster.state().migrations.get(alias).map(Arc::as_ref));
     plan.left_behind = left_behind::list(services, alias, &plan.items).await?;
+    plan.warnings.extend(overdue::warning(services, alias, &plan).await?);
     Ok(plan)
 }
 
@@ -168,6 +170,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     plan.refuse_missing(selection, before.map(Arc::as_ref));
     plan.require_accepted(selection)?;
     plan.left_behind = left_behind::list(services, alias, &plan.items).await?;
+    plan.warnings.extend(overdue::warning(services, alias, &plan).await?);
     if plan.accepted_indices().next().is_none() {
         return Err(Error::illegal_argument(format!("[{alias}] has no index to move for [{}]", selection.indices.join(","))));
     }
