@@ -200,3 +200,30 @@ fn the_channels_of_events_hear_of_a_paused_push() {
     let details = receiver.gets_json("/hook", "push_paused")["details"].take();
     assert!(details["indices"] == json!(["a"]) && details["reason"].to_string().contains("[odd]"), "{details}");
 }
+
+#[test]
+fn an_event_that_its_channel_has_not_taken_outlives_a_restart() {
+    // The receiver takes connections, and answers only the later ones.
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let receiver = Receiver { address: listener.local_addr().unwrap().to_string(), received: Arc::default() };
+    let leader = TestNode::start(NODE, "unsent-leader");
+    let mut node = TestNode::start_with(NODE, "unsent", &[&receiver.allowed()]);
+    channel(&node, "hook", "webhook", &json!({"url": receiver.url("/hook")}));
+    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"notifications.events.channels": ["hook"]}})));
+    leader.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    follow(&leader, &node, "orders", "orders");
+    level(&node, "orders", 0);
+    node.must(200, "POST", "/_plugins/_replication/orders/_pause", Some(&json!({})));
+
+    let unanswered = listener.accept().unwrap();
+    node.kill();
+    drop(unanswered);
+    let received = Arc::clone(&receiver.received);
+    std::thread::spawn(move || {
+        for stream in listener.incoming().map_while(Result::ok) {
+            answer(&stream, &received);
+        }
+    });
+    node.restart();
+    assert_eq!(receiver.gets_json("/hook", "follower_paused")["details"]["indices"], json!(["orders"]));
+}

@@ -162,3 +162,5 @@ pub const RECORDED_PIPELINES: u32 = 14;
 pub const FILTERED_SYNONYMS: u32 = 14;
 /// A write fails if a pipeline of its index is missing, also one that was named before level 4.
 pub const REQUIRED_PIPELINES: u32 = 14;
+/// The cluster state keeps an event until its channel has taken it.
+pub const UNSENT_EVENTS: u32 = 14;

@@ -246,6 +246,9 @@ pub struct ClusterState {
     /// The notification channels, by id. They hold secrets.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notification_channels: BTreeMap<String, Arc<notifications::Channel>>,
+    /// The events that the cluster manager has yet to deliver, by an id of their own.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unsent_events: BTreeMap<String, Arc<notifications::UnsentEvent>>,
     /// The analysis files that this cluster has taken as a standby.
     #[serde(default, skip_serializing_if = "standby::AnalysisFiles::is_empty")]
     pub analysis_files: Arc<standby::AnalysisFiles>,

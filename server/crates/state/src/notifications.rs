@@ -1,4 +1,4 @@
-//! The channels of notifications.
+//! The channels of notifications, with the events that wait for them.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -20,4 +20,15 @@ impl fmt::Debug for Channel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Channel").field("updated_millis", &self.updated_millis).finish_non_exhaustive()
     }
+}
+
+/// An event that a channel has not taken yet.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct UnsentEvent {
+    /// The id of the channel.
+    pub channel: String,
+    /// The message, as a webhook gets it.
+    pub message: Value,
+    /// When it has happened, in epoch milliseconds.
+    pub at_millis: i64,
 }

@@ -3,17 +3,17 @@
 //! Those of replication are read from the changes of the cluster state, so it does not matter which node or request has caused them. Only
 //! the cluster manager sends.
 
-use super::{Message, Recipient};
+use super::{Message, outbox};
 use crate::Services;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::EVENT_CHANNELS;
-use tandem_common::{Action, Context, units, wording};
+use tandem_common::{Action, units, wording};
 use tandem_state::ClusterState;
 
-const ACTION: Action = Action("internal:notifications/event");
+pub(super) const ACTION: Action = Action("internal:notifications/event");
 /// How many indices the text of one event names. Chats limit the size of a message.
 const NAMES_MAX: usize = 10;
 
@@ -38,8 +38,12 @@ impl Event {
 
     /// Returns its message, which also says where and when.
     pub(crate) fn message(&self, services: &Services) -> Message {
+        Message::Event(self.body(services))
+    }
+
+    fn body(&self, services: &Services) -> Value {
         let state = services.cluster.state();
-        Message::Event(json!({
+        json!({
             "event": self.kind,
             "title": format!("[{}] {}", state.cluster_name, self.title),
             "message": wording::plain(&wording::as_pair(&self.text)),
@@ -47,19 +51,21 @@ impl Event {
             "cluster_uuid": state.cluster_uuid,
             "time": units::iso_time(clock::wall_millis()),
             "details": self.details,
-        }))
+        })
     }
 
     /// Sends it to the channels of events, in the background.
     pub(crate) fn publish(&self, services: &Services) {
         for id in BTreeSet::from_iter(EVENT_CHANNELS.get(&services.cluster_settings())) {
-            Recipient::Channel(id).post(services, Context::background(ACTION), self.message(services));
+            outbox::add(services, id, self.body(services));
         }
     }
 }
 
 /// Starts watching replication. Every node follows the states, so that a new cluster manager knows the last one.
 pub fn start(services: &Services) {
+    outbox::start(services);
+
     let services = services.clone();
     services.tasks.clone().spawn("notification-events", async move {
         let mut states = services.cluster.watch();

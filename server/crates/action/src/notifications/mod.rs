@@ -6,6 +6,7 @@
 pub mod channels;
 pub mod events;
 mod message;
+mod outbox;
 pub(crate) mod trial;
 mod webhook;
 
@@ -25,8 +26,14 @@ use tokio::sync::Semaphore;
 const PUBLISH: &str = "cluster:admin/opensearch/notifications/feature/publish";
 /// The pause before each further attempt of a message that nobody waits for.
 const RETRY_PAUSES: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(10), Duration::from_secs(60)];
+/// The pause between the attempts after those, which go on for a day.
+const LATE_PAUSE: Duration = Duration::from_secs(120);
+const LATE_ATTEMPTS: usize = 720;
 /// How many such messages may be under way. Further ones are dropped.
-static UNDER_WAY: Semaphore = Semaphore::const_new(256);
+const UNDER_WAY_MAX: usize = 2_048;
+/// The room that late attempts leave, so that a receiver that is down does not keep messages from the others.
+const ROOM_FOR_NEW: usize = 256;
+static UNDER_WAY: Semaphore = Semaphore::const_new(UNDER_WAY_MAX);
 
 /// Who gets a message.
 #[derive(Clone, Debug)]
@@ -64,14 +71,42 @@ impl Recipient {
         };
         let own = services.clone();
         services.tasks.spawn("notification", async move {
-            let (_permit, mut pauses) = (permit, RETRY_PAUSES.into_iter());
+            let _permit = permit;
+            let mut retries = 0;
             while let Err(error) = Box::pin(self.send(&own, &context, &message)).await {
-                let Some(pause) = pauses.next().filter(|_| !error.class().is_refusal()) else {
+                let Some(pause) = pause_before_retry(&error, retries, UNDER_WAY.available_permits()) else {
                     log::warn!(recipient = ?self, %error, "a notification was not delivered");
                     return;
                 };
                 clock::sleep(pause).await;
+                retries += 1;
             }
         });
+    }
+}
+
+/// Returns the pause before a message is sent again; `None` to give it up. `room` is how many more messages may be under way. Pure.
+fn pause_before_retry(error: &Error, retries: usize, room: usize) -> Option<Duration> {
+    if error.class().is_refusal() {
+        return None;
+    }
+    match RETRY_PAUSES.get(retries) {
+        Some(pause) => Some(*pause),
+        None => (retries < RETRY_PAUSES.len() + LATE_ATTEMPTS && room >= ROOM_FOR_NEW).then_some(LATE_PAUSE),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_waits_a_day_for_its_receiver_unless_newer_ones_need_the_room() {
+        let down = Error::Timeout { reason: "no answer".to_owned() };
+        let waited = |error: &Error, room: usize| (0..).map_while(|retries| pause_before_retry(error, retries, room)).sum::<Duration>();
+
+        assert!(waited(&down, UNDER_WAY_MAX) >= Duration::from_secs(24 * 60 * 60));
+        assert_eq!(waited(&down, 0), Duration::from_secs(71));
+        assert_eq!(waited(&Error::illegal_argument("not allowed"), UNDER_WAY_MAX), Duration::ZERO);
     }
 }

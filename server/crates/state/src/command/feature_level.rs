@@ -39,6 +39,9 @@ impl Command {
         if matches!(self, Command::Alter(command) if matches!(**command, AlterCommand::Queue(..))) {
             state.require_feature_level(feature_level::ALTER_QUEUES, "an alter of several indices")?;
         }
+        if matches!(self, Command::Outbox(_)) {
+            state.require_feature_level(feature_level::UNSENT_EVENTS, "the events that wait for a channel")?;
+        }
         if matches!(self, Command::RecordByQuery(_)) {
             state.require_feature_level(feature_level::BY_QUERY_RECORDS, "the records of deletes and updates by query")?;
         }

@@ -42,6 +42,7 @@ pub fn take_identity(state: &mut ClusterState, uuid: &str, facts: &mut Facts) {
         (document.trust, document.version) = (Default::default(), document.version + 1);
     }
     state.notification_channels.clear();
+    state.unsent_events.clear();
     super::archive::leave_to_original(state);
     let lifecycle = Arc::make_mut(&mut state.lifecycle);
     lifecycle.policies.clear();

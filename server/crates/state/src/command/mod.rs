@@ -36,6 +36,7 @@ mod new_mappings;
 mod nodes;
 pub mod notifications;
 pub mod operations;
+pub mod outbox;
 mod overrides;
 mod placement_trial;
 pub mod promotions;
@@ -217,6 +218,8 @@ pub enum Command {
     Rehearsal(Box<rehearsals::RehearsalCommand>),
     /// Changes notification channels.
     Channel(Box<notifications::ChannelCommand>),
+    /// Changes the events that wait for a channel.
+    Outbox(Box<outbox::OutboxCommand>),
     /// Changes the push of an index.
     Push(Box<ChangePush>),
     /// Changes a migration.
@@ -278,6 +281,7 @@ impl Command {
             Command::Revocation(_) => ("NORMAL", "update-revoked-clusters".into()),
             Command::RotateCa(_) => ("NORMAL", "rotate-ca".into()),
             Command::Channel(_) => ("NORMAL", "notification-channels".into()),
+            Command::Outbox(_) => ("NORMAL", "notification-events".into()),
             Command::Archive(_) | Command::RecordByQuery(_) => ("NORMAL", "archive".into()),
             Command::Alter(_) => ("URGENT", "alter-index".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
@@ -419,6 +423,7 @@ impl Command {
             Command::Promotion(command) => command.apply(state, facts),
             Command::Rehearsal(command) => command.apply(state, facts),
             Command::Channel(command) => command.apply(state),
+            Command::Outbox(command) => command.apply(state),
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),
             Command::MigrationStep(command) => command.apply(state, facts),
