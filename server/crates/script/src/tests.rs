@@ -41,6 +41,20 @@ fn scripts_answer_as_in_opensearch() {
 }
 
 #[test]
+fn a_script_fails_rather_than_giving_another_result_than_in_opensearch() {
+    for (source, error) in [
+        ("/(a)/.matcher('ab').replaceAll('$2')", "No group 2"),
+        ("/a/.matcher('ab').replaceAll('US$')", "Illegal group reference"),
+        ("/a/.matcher('ab').replaceFirst('${x}')", "No group with name {x}"),
+        ("def m = new TreeMap(); m[1] = 1; m.headMap(2).clear(); m", "unsupported_operation_exception"),
+        ("def s = new TreeSet(); s.add(1); s.descendingSet().pollFirst(); s", "unsupported_operation_exception"),
+    ] {
+        let found = execute(source);
+        assert!(found.contains(error), "{source}: {found}");
+    }
+}
+
+#[test]
 fn a_truncated_script_does_not_panic() {
     for (source, _) in recorded() {
         for (end, _) in source.char_indices().step_by(5) {

@@ -1,4 +1,5 @@
-//! `NavigableMap` and `NavigableSet`. Their parts, such as `headMap`, are copies.
+//! `NavigableMap` and `NavigableSet`. Their parts, such as `headMap`, are copies. They refuse changes, which in Java would
+//! reach the whole.
 
 use super::{Call, Members, collections};
 use crate::fault::Flow;
@@ -20,7 +21,7 @@ pub(super) const MEMBERS: Members = &[
     (MAP, "headMap/1 headMap/2 tailMap/1 tailMap/2 subMap/2 subMap/4", part),
     (SET, "headSet/1 headSet/2 tailSet/1 tailSet/2 subSet/2 subSet/4", part),
     (MAP | SET, "descendingMap/0 descendingSet/0", |call| like(call.this, Order::Descending, keys(call.this)?)),
-    (MAP, "descendingKeySet/0", |call| Map::set_of(Order::Descending, keys(call.this)?)),
+    (MAP, "descendingKeySet/0", |call| Map::set_of(Order::Descending, keys(call.this)?).map(Value::frozen)),
     (MAP, "navigableKeySet/0", |call| call.this.map()?.view(ListKind::Keys)),
 ];
 
@@ -82,7 +83,7 @@ fn part(call: &mut Call<'_, '_>) -> Flow<Value> {
 
 /// A map or a set, as `this` is, of some of its keys.
 fn like(this: &Value, order: Order, keys: Vec<Value>) -> Flow<Value> {
-    let Value::Map(map) = this else { return Map::set_of(order, keys) };
+    let Value::Map(map) = this else { return Map::set_of(order, keys).map(Value::frozen) };
     let entries = keys.into_iter().map(|key| map.get(&key).map(|value| (key, value.into())));
-    Map::of(order, entries.collect::<Flow<_>>()?).map(Value::Map)
+    Map::of(order, entries.collect::<Flow<_>>()?).map(Value::Map).map(Value::frozen)
 }

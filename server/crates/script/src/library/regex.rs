@@ -152,6 +152,31 @@ fn quoted(replacement: &str) -> Flow<Value> {
     Value::new_text(&replacement.replace('\\', r"\\").replace('$', r"\$"))
 }
 
+/// Fails as Java does at a `$` that names no group, and at a backslash that escapes nothing.
+fn check_replacement(regex: &JavaRegex, replacement: &str, groups: usize) -> Flow<()> {
+    let mut letters = replacement.chars();
+    while let Some(letter) = letters.next() {
+        if letter == '\\' && letters.next().is_none() {
+            throw!(IllegalArgument, "character to be escaped is missing");
+        }
+        if letter != '$' {
+            continue;
+        }
+        match letters.next() {
+            Some('{') => {
+                let name: String = letters.by_ref().take_while(|letter| *letter != '}').collect();
+                if regex.named(&name).is_none() {
+                    throw!(IllegalArgument, "No group with name {{{name}}}");
+                }
+            }
+            Some(digit @ '0'..='9') if digit as usize - '0' as usize >= groups => throw!(IndexOutOfBounds, "No group {digit}"),
+            Some('0'..='9') => {}
+            _ => throw!(IllegalArgument, "Illegal group reference"),
+        }
+    }
+    Ok(())
+}
+
 /// The matcher is unlocked while `replacement` runs, as a lambda reads its groups.
 fn replace(this: &Value, method: &str, replacement: &mut dyn FnMut() -> Flow<Value>) -> Flow<Value> {
     let (text, mut out, mut done) = (Arc::clone(&matcher(this)?.text), String::new(), 0);
@@ -162,6 +187,7 @@ fn replace(this: &Value, method: &str, replacement: &mut dyn FnMut() -> Flow<Val
         let (template, groups) = (template.text()?, matcher.groups()?);
         let longest = (0..groups.len()).filter_map(|group| groups.get(group)).map(|(start, end)| end.saturating_sub(start)).max();
         budget::bytes(template.len() + template.matches('$').count() * longest.unwrap_or(0))?;
+        check_replacement(&matcher.pattern.regex, template, groups.len())?;
         matcher.pattern.regex.expand(template, &text, groups, &mut out);
         done = end;
         if method == "replaceFirst" {
