@@ -29,6 +29,39 @@ scenarios:
       - {do: DELETE /_index_template/ism-stream, status: 200}
       - {do: DELETE /_plugins/_ism/policies/by-age, status: 200}
 
+  - name: the ages of a policy without a rollover count from a manual one
+    steps:
+      - do: PUT /_plugins/_ism/policies/by-age
+        body:
+          policy:
+            description: d
+            default_state: hot
+            states:
+              - name: hot
+                transitions:
+                  - {state_name: gone, conditions: {min_index_age: 3s}}
+              - {name: gone, actions: [{delete: {}}]}
+        status: 201
+      - do: PUT /_plugins/_ism/policies/timer
+        body:
+          policy:
+            description: d
+            default_state: young
+            states:
+              - {name: young, transitions: [{state_name: old, conditions: {min_index_age: 3s}}]}
+              - {name: old}
+        status: 201
+      - {do: PUT /ism-series-000001, body: {aliases: {ism-series: {is_write_index: true}}}, status: 200}
+      - {do: POST /_plugins/_ism/add/ism-series-000001, body: {policy_id: timer}, status: 200}
+      - {do: GET /_plugins/_ism/explain/ism-series-000001, within_seconds: 20, status: 200, match: {ism-series-000001.state.name: old}}
+      - {do: POST /_plugins/_ism/remove/ism-series-000001, status: 200}
+      - {do: POST /ism-series/_rollover, status: 200}
+      - {do: POST /_plugins/_ism/add/ism-series-000001, body: {policy_id: by-age}, status: 200}
+      - {do: GET /_plugins/_ism/explain/ism-series-000001, within_seconds: 20, status: 200, regex: {ism-series-000001.info.message: Evaluating transition}}
+      - {do: GET /ism-series-000001, within_seconds: 20, status: 404}
+      - {do: DELETE /_plugins/_ism/policies/by-age, status: 200}
+      - {do: DELETE /_plugins/_ism/policies/timer, status: 200}
+
   - name: a write alias moves on before its index is blocked
     steps:
       - do: PUT /_plugins/_ism/policies/block

@@ -62,6 +62,8 @@ pub(super) struct Observed<'a> {
     pub(super) index: &'a IndexMetadata,
     pub(super) now_millis: i64,
     pub(super) progress: &'a Progress,
+    /// The ages of the index and of its state count from this time at the earliest.
+    pub(super) written_until_millis: Option<i64>,
     pub(super) primaries: Primaries,
 }
 
@@ -95,10 +97,11 @@ impl Condition {
     fn current(&self, observed: &Observed<'_>) -> Option<u64> {
         let Observed { index, progress, primaries, .. } = observed;
         let age = |since: i64| u64::try_from(observed.now_millis.saturating_sub(since)).unwrap_or(0);
+        let unwritten_age = |since: i64| age(since.max(observed.written_until_millis.unwrap_or(since)));
         Some(match self.measure {
-            Measure::IndexAge => age(progress.age_origin().unwrap_or(index.creation_date)),
+            Measure::IndexAge => unwritten_age(progress.age_origin().unwrap_or(index.creation_date)),
             Measure::RolloverAge => age(index.rollover_info.values().map(|rollover| rollover.time).min().or(progress.rolled_over_at)?),
-            Measure::StateAge => age(progress.state.as_ref()?.1),
+            Measure::StateAge => unwritten_age(progress.state.as_ref()?.1),
             Measure::Cron => age(progress.action.as_ref()?.start_time),
             Measure::Documents => primaries.documents,
             Measure::Size => primaries.bytes,

@@ -4,6 +4,7 @@ use super::actions::{Attempt, Readiness};
 use super::conditions::{Observed, Primaries};
 use super::policy::Rollover;
 use serde_json::{Map, Value, json};
+use std::sync::Arc;
 use tandem_action::streams::rollover::{self, RolloverRequest};
 use tandem_common::Result;
 use tandem_common::env::clock;
@@ -26,17 +27,29 @@ pub(super) fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -
     state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured_alias(index)).or(only)
 }
 
-/// Returns whether a follower's leader was rolled over. A follower has neither rollover info nor write flags, so this looks for an index
-/// with a higher number that has the rollover alias. If no rollover alias is set, that index must have every possible write alias.
-fn has_successor(state: &ClusterState, index: &IndexMetadata) -> bool {
+/// Returns when an index was last rolled over, here or at its leader.
+pub(super) fn last_rollover_millis(state: &ClusterState, index: &IndexMetadata) -> Option<i64> {
+    let recorded = index.rollover_info.values().map(|rollover| rollover.time).max();
+    if recorded.is_some() || state.is_leader_index(index) {
+        return recorded;
+    }
+    successors(state, index).iter().map(|successor| successor.creation_date).min()
+}
+
+/// Returns the indices that a follower's leader was rolled over to. A follower has neither rollover info nor write flags, so this looks for
+/// indices with a higher number that have the rollover alias. If no rollover alias is set, they must have every possible write alias.
+fn successors<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Vec<&'a Arc<IndexMetadata>> {
     if let Some((_, stream)) = state.data_stream_of(&index.name) {
-        return stream.write_index() != Some(&index.name);
+        return state.backing_indices(stream).skip_while(|backing| backing.uuid != index.uuid).skip(1).collect();
     }
     let flagged = index.aliases.iter().filter(|(_, alias)| alias.is_write_index.is_some()).map(|(name, _)| name.as_str());
     let aliases: Vec<&str> = target_of(state, index).map_or_else(|| flagged.collect(), |target| vec![target]);
     let number = |index: &IndexMetadata| index.name.rsplit_once('-').and_then(|(_, number)| number.parse::<u64>().ok());
     let follows = |other: &IndexMetadata| number(other) > number(index) && aliases.iter().all(|alias| other.aliases.contains_key(*alias));
-    !aliases.is_empty() && state.indices.values().any(|other| follows(other))
+    if aliases.is_empty() {
+        return Vec::new();
+    }
+    state.indices.values().filter(|other| follows(other)).collect()
 }
 
 impl Attempt<'_> {
@@ -49,7 +62,7 @@ impl Attempt<'_> {
             return Readiness::Done("This index has already been rolled over".into());
         }
         if self.leader().is_some() {
-            if !has_successor(&state, index) {
+            if successors(&state, index).is_empty() {
                 return self.waiting("Pending rollover of the leader index");
             }
             (self.progress.rolled_over, self.progress.rolled_over_at) = (Some(true), Some(clock::wall_millis()));
@@ -71,7 +84,8 @@ impl Attempt<'_> {
             true => Primaries::fetch(self.services, &self.context, index).await,
             false => Primaries::default(),
         };
-        let observed = Observed { index, now_millis: clock::wall_millis(), progress: &self.progress, primaries };
+        let observed =
+            Observed { index, now_millis: clock::wall_millis(), progress: &self.progress, written_until_millis: None, primaries };
         let is_due =
             rollover.any_of.is_empty() || rollover.any_of.iter().any(|group| group.iter().all(|condition| condition.holds(&observed)));
         if is_due && !(rollover.prevent_empty && primaries.documents == 0) {

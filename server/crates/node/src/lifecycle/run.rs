@@ -118,7 +118,7 @@ impl Turn<'_> {
             Plan::Record(progress) => self.record(progress).await,
             Plan::ChangePolicy(progress) => self.advance(progress, Effect::ChangesPolicy).await,
             Plan::Attempt(action) => self.attempt(&policy, action).await,
-            Plan::Transition(state) => self.transition(state).await,
+            Plan::Transition(state) => self.transition(&policy, state).await,
         }
     }
 
@@ -229,7 +229,7 @@ impl Turn<'_> {
         self.record(after_failure(progress, action, info, clock::wall_millis())).await
     }
 
-    async fn transition(&mut self, state: &State) -> Result<Next> {
+    async fn transition(&mut self, policy: &Policy, state: &State) -> Result<Next> {
         let (index, progress) = (self.index, &self.managed.progress);
         let conditions = || state.transitions.iter().filter_map(|transition| transition.condition.as_ref());
         let primaries = match conditions().any(|condition| condition.measure.needs_statistics()) {
@@ -237,7 +237,8 @@ impl Turn<'_> {
             false => Primaries::default(),
         };
         let now_millis = clock::wall_millis();
-        let observed = Observed { index, now_millis, progress, primaries };
+        let written_until_millis = write_index::written_until_millis(&self.runner.services.cluster.state(), index, policy);
+        let observed = Observed { index, now_millis, progress, written_until_millis, primaries };
         let Some(due) =
             state.transitions.iter().find(|transition| transition.condition.as_ref().is_none_or(|condition| condition.holds(&observed)))
         else {

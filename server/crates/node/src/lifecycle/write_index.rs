@@ -7,7 +7,7 @@ use super::actions::{Attempt, Readiness};
 use super::conditions::Measure;
 use super::plan::enter;
 use super::policy::{Action, ActionKind, Policy};
-use super::rollover::{configured_alias, target_of};
+use super::rollover::{configured_alias, last_rollover_millis, target_of};
 use serde_json::{Map, Value};
 use tandem_action::admin::aliases::{self, AliasAction};
 use tandem_action::streams::rollover::next_name;
@@ -54,6 +54,16 @@ fn has_rollover_number(name: &str) -> bool {
 /// Whether an action makes the documents of an index unreadable.
 fn removes_documents(action: &Action) -> bool {
     matches!(action.kind, ActionKind::Delete | ActionKind::Close)
+}
+
+/// Returns when somebody else rolled an index over, if its policy removes documents and leaves rollovers to others. It took writes until then.
+pub(super) fn written_until_millis(state: &ClusterState, index: &IndexMetadata, policy: &Policy) -> Option<i64> {
+    let actions = || policy.states.iter().flat_map(|state| &state.actions);
+    let rolls_over = actions().any(|action| matches!(action.kind, ActionKind::Rollover(_)));
+    if rolls_over || !actions().any(removes_documents) {
+        return None;
+    }
+    last_rollover_millis(state, index)
 }
 
 /// Whether writes through `targets` fail during or after an action.
