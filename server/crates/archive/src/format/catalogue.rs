@@ -216,9 +216,19 @@ impl Catalogue {
         deleted.map(|index| &index.uuid).filter(|uuid| self.positions.get(*uuid).is_some_and(|position| position.closed.is_some()))
     }
 
-    /// Whether it lacks no index.
+    /// Whether it lacks no index that the cluster had at its time. A deleted one does not count.
     pub fn is_whole(&self) -> bool {
-        self.positions.values().all(|position| position.lacks.is_none())
+        self.positions.iter().all(|(uuid, position)| position.lacks.is_none() || self.is_deleted(uuid))
+    }
+
+    /// Whether an index is deleted, and a shard of it could not be read for so long that its log was [dropped](ShardLog::is_unbegun).
+    pub fn is_unreadable_deletion(&self, uuid: &IndexUuid) -> bool {
+        let Some((logs, position)) = self.logs.get(uuid).zip(self.positions.get(uuid)) else { return false };
+        self.is_deleted(uuid) && logs.iter().zip(&position.shards).any(|(log, position)| log.is_unbegun(*position))
+    }
+
+    fn is_deleted(&self, uuid: &IndexUuid) -> bool {
+        self.indices.get(uuid).is_some_and(|index| Self::name_before_deletion(index).is_some())
     }
 
     /// Iterates over the shards of all indices.
@@ -271,6 +281,11 @@ impl Event {
 }
 
 impl ShardLog {
+    /// Whether it has neither a base nor an operation, and so needs no object. `position` is where it ends.
+    pub fn is_unbegun(&self, position: ShardPosition) -> bool {
+        self.base.checkpoint().is_none() && position == ShardPosition::START
+    }
+
     /// Creates one that needs no operation of another timeline.
     pub fn new(history: HistoryId, base: Base, since: u64, since_millis: i64) -> Self {
         Self { history, base, since, since_millis, inherited: Vec::new(), forks: Vec::new(), is_provisional: false }

@@ -127,7 +127,7 @@ impl Selection<'_> {
                 let name = &self.state.retired[uuid].index;
                 return Err(refusal(format!(
                     "the last writes of [{name}] are not archived yet. Try again later, or bring it back from its nodes, which keep it as a \
-                     deleted index until then"
+                     deleted index until then. If they have lost it, purge that to restore what the archive has"
                 )));
             }
             return Ok(before);

@@ -141,7 +141,9 @@ pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &
         let key = (uuid.clone(), shard);
         let has_changed = operations > 0 && (is_long || is_old || is_closed);
         let has_erased = is_old && !is_closed && holds_erased_documents(log, view.seen.get(&key).map(|(_, seen)| seen));
-        if log.base.checkpoint().is_none() || (!is_deleted && (has_changed || has_erased)) {
+        // A deleted index leaves with its packs, unless another of its shards keeps it waiting.
+        let stays = !is_deleted || catalogue.is_unreadable_deletion(uuid);
+        if log.base.checkpoint().is_none() || (stays && (has_changed || has_erased)) {
             due.push((key, log, position));
         }
     }

@@ -2,6 +2,7 @@
 
 use super::consistent_point::{View, archived};
 use super::requests::{Seen, Wanted};
+use super::retention::grace_period;
 use crate::format::{Base, Catalogue, Lack, MarkId, Pack, Position, ShardLog, ShardPosition, StoredBase, names_webhook};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -88,6 +89,9 @@ impl<'a> Draft<'a> {
             let target = Some(seen.checkpoint.seq_no).filter(|target| *target >= position.seq_no);
             return Some(Shard { log, position, target, is_settled: seen.is_settled });
         }
+        // A deleted index that stays unreadable must keep no pack from expiring. If its primary returns, a new log begins.
+        let is_dropped = self.is_long_deleted(index) && known.as_ref().is_some_and(|(log, position)| !log.is_unbegun(*position));
+        let known = if is_dropped { None } else { known };
         let is_unborn = metadata.in_sync.is_empty() && index.origin == IndexOrigin::Empty;
         let (log, position) = known.unwrap_or_else(|| {
             let base = if is_unborn { Base::Empty } else { Base::Awaited(None) };
@@ -96,6 +100,14 @@ impl<'a> Draft<'a> {
         let is_settled = has_closed(self.before, index) && !self.view.state.is_replicable(index);
         let is_known = is_settled || (is_unborn && position == ShardPosition::START);
         Some(Shard { log, position, target: is_known.then_some(position.seq_no), is_settled })
+    }
+
+    /// Whether an index was deleted so long ago that a restart does not explain why the archive still lacks it.
+    fn is_long_deleted(&self, index: &IndexMetadata) -> bool {
+        let state = &self.view.state;
+        let Some((deleted, config)) = state.retired.get(&index.uuid).zip(state.archive.config.as_ref()) else { return false };
+        let age_millis = self.view.at_millis.saturating_sub(deleted.at_millis);
+        age_millis > grace_period(config.retention).as_millis() as i64 && !has_closed(self.before, index)
     }
 
     /// Returns the log that a primary goes on with. It is a new one unless the primary has all that the archive lacks.
@@ -109,8 +121,7 @@ impl<'a> Draft<'a> {
             }
             Some((log, position)) => {
                 // An awaited base makes the operations before it useless.
-                let is_unbegun = log.base.checkpoint().is_none() && position == ShardPosition::START;
-                let begins_anew = is_unbegun && (seen.has_whole_log || seen.checkpoint != position);
+                let begins_anew = log.is_unbegun(position) && (seen.has_whole_log || seen.checkpoint != position);
                 if log.history == seen.history && seen.continues && !begins_anew {
                     return (log, position);
                 }

@@ -352,7 +352,8 @@ impl Rounds {
 
 /// Returns why a catalogue lacks one of `indices`, and whether any of them waits for a base.
 fn first_lack(catalogue: &Catalogue, indices: Option<&BTreeSet<IndexUuid>>) -> Option<(String, bool)> {
-    let lacks = catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid)).filter_map(|(uuid, position)| {
+    let wanted = catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid) && !catalogue.is_unreadable_deletion(uuid));
+    let lacks = wanted.filter_map(|(uuid, position)| {
         let (lack, index, logs) = (position.lacks.as_ref()?, catalogue.indices.get(uuid)?, catalogue.logs.get(uuid)?);
         Some((format!("index [{}]: {}", index.name, lack.reason), logs.iter().any(|log| matches!(log.base, Base::Awaited(_)))))
     });

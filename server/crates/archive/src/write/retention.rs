@@ -136,7 +136,8 @@ fn reach_back(candidates: &mut Vec<MarkId>, mut earlier: Vec<MarkId>, age: Durat
 /// Returns the lowest number of the marks, packs and unfinished bases that the floor or a later mark needs. Pure.
 pub(super) fn needed_from(catalogue: &Catalogue, floor: MarkId) -> u64 {
     planted!(NeededPackExpired, return floor.number);
-    let above_base = catalogue.shards().filter(|(_, _, log, position)| log.base.checkpoint().is_none() || replayed(log, *position) > 0);
+    let begun = catalogue.shards().filter(|(_, _, log, position)| !log.is_unbegun(*position));
+    let above_base = begun.filter(|(_, _, log, position)| log.base.checkpoint().is_none() || replayed(log, *position) > 0);
     above_base.map(|(_, _, log, _)| log.since).fold(floor.number, u64::min)
 }
 

@@ -15,7 +15,8 @@ use tandem_common::planted::{self, Bug};
 use tandem_common::{AllocationId, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, feature_level};
 use tandem_indices::ShardKey;
 use tandem_state::archive::{ArchiveConfig, KeyText};
-use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
+use tandem_state::retired::{Retired, RetiredReason};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexRouting, IndexState, ShardMetadata};
 
 const TERM: PrimaryTerm = PrimaryTerm(1);
 
@@ -30,6 +31,44 @@ struct Rig {
     version: u64,
     drops_packs: bool,
     is_inconsistent: bool,
+    /// When the index was deleted. It is kept for the archive since.
+    deleted_millis: Option<i64>,
+}
+
+fn config() -> ArchiveConfig {
+    ArchiveConfig {
+        repository: "r".into(),
+        is_on: true,
+        interval: Duration::from_secs(1),
+        retention: Duration::from_secs(10),
+        kept_until_millis: 0,
+        check_every: None,
+        key: KeyText(String::new()),
+        encrypt: false,
+        timeline: None,
+    }
+}
+
+fn delete(state: &mut ClusterState, at_millis: i64) {
+    let deleted = Retired {
+        index: "a".into(),
+        group: String::new(),
+        reason: RetiredReason::Deleted,
+        at_millis,
+        leader: None,
+        expires: true,
+        aliases: BTreeMap::new(),
+        awaits: Vec::new(),
+        switch: None,
+        awaits_archive: true,
+    };
+    state.retired.insert(key().0, Arc::new(deleted));
+    Arc::make_mut(&mut state.archive).config = Some(config());
+
+    let index = Arc::make_mut(state.indices.get_mut("a").unwrap());
+    index.state = IndexState::Close;
+    let routing = IndexRouting { index: "a".into(), shards: Vec::new() };
+    state.routing.insert(key().0, Arc::new(routing));
 }
 
 fn key() -> ShardKey {
@@ -85,6 +124,9 @@ impl Rig {
         let seen = seen.map(|seen| (key(), (NodeId("n".into()), seen))).into_iter().collect();
         let mut state = ClusterState { version: self.version, feature_level: feature_level::ARCHIVE, ..state() };
         state.note_proposer(1);
+        if let Some(at_millis) = self.deleted_millis {
+            delete(&mut state, at_millis);
+        }
         View { state: Arc::new(state), at_millis: self.millis, seen }
     }
 
@@ -92,7 +134,7 @@ impl Rig {
     fn round(&mut self, seen: Option<Seen>) -> Option<String> {
         self.millis += 1_000;
         let confirmed = Confirmed { view: self.view(seen), term: 1, is_consistent: !self.is_inconsistent };
-        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, &confirmed.view);
+        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, &confirmed.view).with_deleted(&confirmed.view.state);
         let wanted = draft.wanted().into_values().flatten().filter(|_| !self.drops_packs);
         let spans = wanted.map(|one| Span { index: one.shard.0, shard: 0, first: one.first, last: one.last, op_term: TERM, deletes: 0 });
         let block = Block { offset: 0, length: 0, sha256: String::new(), spans: spans.collect() };
@@ -105,18 +147,7 @@ impl Rig {
             may_be_floor: true,
             tag: 0,
         };
-        let config = ArchiveConfig {
-            repository: "r".into(),
-            is_on: true,
-            interval: Duration::from_secs(1),
-            retention: Duration::from_secs(10),
-            kept_until_millis: 0,
-            check_every: None,
-            key: KeyText(String::new()),
-            encrypt: false,
-            timeline: None,
-        };
-        let (mark, catalogue) = self.chain.next(&confirmed, &config, news);
+        let (mark, catalogue) = self.chain.next(&confirmed, &config(), news);
         self.chain.extend(&mark, catalogue);
         self.marks.push(mark);
         assert_eq!(self.read(self.marks.len()), *self.chain.catalogue, "a reader gets what the writer knows");
@@ -225,6 +256,23 @@ fn what_the_floor_needs_does_not_expire_and_the_floor_has_every_index() {
         rig.round(None);
     }
     assert_eq!(rig.chain.floor.map(|floor| floor.number), Some(26), "the time without the index counts as one step");
+}
+
+#[test]
+fn a_deleted_index_that_cannot_be_read_keeps_nothing_from_expiring_and_is_archived_anew_if_it_returns() {
+    let mut rig = Rig::begun();
+    rig.deleted_millis = Some(rig.millis);
+    for _ in 0..30 {
+        assert!(rig.round(None).is_some());
+    }
+    let floor = rig.chain.floor.unwrap();
+    assert!(floor.number > 15, "{floor:?}");
+    assert_eq!(needed_from(&rig.read(floor.number as usize), floor), floor.number);
+    assert_eq!(rig.chain.progress().restorable_to_millis, Some(rig.millis));
+
+    assert_eq!(rig.round(Some(Seen { has_whole_log: true, is_settled: true, ..at(20) })), None);
+    assert_eq!(rig.log().since, 32);
+    assert_eq!(rig.chain.catalogue.finished_deletions().count(), 1);
 }
 
 #[test]
