@@ -60,19 +60,26 @@ fn elsewhere(services: &HistoryServices, context: &Context, shard: Option<&wire:
     guard::check(&services.access, context, shard, need)?;
     let Some(shard) = shard.filter(|_| context.subject != Subject::Node) else { return Ok(None) };
     let state = services.cluster.state();
+    require_followable(&state, shard)?;
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
-    if let Some(index) = state.live_index(&uuid).filter(|index| !state.is_replicable(index)) {
-        return Err(Error::IndexClosed { index: index.name.clone(), uuid });
-    }
-    if state.retired.contains_key(&uuid) {
-        return Err(Error::IndexNotFound { index: shard.index.clone() });
-    }
     let primary = state.primary(&uuid, shard.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.as_ref()).filter(|node| **node != services.cluster.local_node().id);
     match node.and_then(|node| state.nodes.get(node)) {
         Some(node) => services.cluster.peers().history(&node.transport_address).map(Some),
         None => Ok(None),
     }
+}
+
+/// Refuses an index whose history other clusters must not get, although its stores may be open.
+fn require_followable(state: &ClusterState, shard: &wire::ShardRef) -> Result<()> {
+    let uuid = ids::IndexUuid(shard.index_uuid.clone());
+    if state.retired.contains_key(&uuid) {
+        return Err(Error::IndexNotFound { index: shard.index.clone() });
+    }
+    if let Some(index) = state.index_by_uuid(&uuid).filter(|index| !state.is_replicable(index)) {
+        return Err(Error::IndexClosed { index: index.name.clone(), uuid });
+    }
+    Ok(())
 }
 
 /// Returns the key of the shard in a request, using the index UUID.

@@ -9,7 +9,7 @@ use super::heartbeats::{Member, Route};
 use super::operations::{batch, bytes_of, check_position, has_metadata_changed};
 use super::packed_vectors::{self, operation_sources};
 use super::window::{BATCHES_MAX, Credit, Window};
-use super::{HistoryServices, active_shard, elsewhere, leases, shard_of};
+use super::{HistoryServices, active_shard, elsewhere, leases, require_followable, shard_of};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use std::sync::Arc;
@@ -305,10 +305,10 @@ impl Stream<'_> {
     /// # Errors
     /// The index is closed or gone, or has no working primary on this node.
     fn is_current(&self, state: &ClusterState) -> Result<bool> {
-        let active = active_shard(&self.outlet.services.indices, state, self.outlet.shard.as_ref())?;
-        if let Some(index) = state.index_by_uuid(&active.shard_id().index_uuid).filter(|index| !state.is_replicable(index)) {
-            return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+        if let Some(shard) = &self.outlet.shard {
+            require_followable(state, shard)?;
         }
+        let active = active_shard(&self.outlet.services.indices, state, self.outlet.shard.as_ref())?;
         if active.is_closed() || active.failure().is_some() {
             return Err(Error::ShardNotReady { reason: format!("{} has been closed or has failed", active.shard_id()) });
         }
