@@ -2,9 +2,10 @@
 
 use super::to_a_time::{ARCHIVE, KEY, archived, files_below, node_with_repository, restored, start_archive};
 use super::{LIMIT, Store, create_index, restore, snapshot, write};
+use crate::groups::{definition, syncing};
 use serde_json::{Value, json};
-use std::path::PathBuf;
-use tandem_cluster_tests::process::{TestNode, eventually};
+use std::path::{Path, PathBuf};
+use tandem_cluster_tests::process::{TestNode, assert_same, eventually, follow, level, replication_status};
 
 const DELETED: &str = "/_plugins/_replication/_deleted";
 
@@ -72,6 +73,111 @@ fn a_closed_index_comes_back_if_the_restore_over_it_fails() {
     write(&node, "books", 200..201, 64);
     assert_eq!(count(&node, "books"), 101);
     eventually(LIMIT, "the files of the closed index are gone", || !has_replaced_files(&node));
+}
+
+/// Leaves the closed index `name` with 150 documents, and the snapshot `s` of 100 of them. Returns a file that its restore has to fetch.
+fn closed_after_snapshot(node: &TestNode, store: &Store, name: &str) -> PathBuf {
+    create_index(node, name, 3, 0);
+    write(node, name, 0..100, 64);
+    snapshot(node, "s", name);
+    write(node, name, 100..150, 64);
+    node.must(200, "POST", &format!("/{name}/_refresh"), None);
+    node.must(200, "POST", &format!("/{name}/_forcemerge?max_num_segments=1"), None);
+    node.must(200, "POST", &format!("/{name}/_close"), None);
+    store.shard_files().remove(0)
+}
+
+fn damage(file: &Path) {
+    let length = std::fs::read(file).unwrap().len();
+    std::fs::write(file, vec![0; length]).unwrap();
+}
+
+#[test]
+fn a_failed_restore_over_a_closed_index_says_why_and_leaves_nothing_of_it_in_a_group() {
+    let store = Store::folder();
+    let leader = node_with_repository(&store, "east");
+    let follower = store.node("west");
+    damage(&closed_after_snapshot(&leader, &store, "shop-books"));
+    follower.must(200, "PUT", "/_plugins/_replication/_group/shop", Some(&definition(&leader, &follower)));
+    syncing(&follower, 1);
+
+    let answer = leader.must(200, "POST", "/_snapshot/r/s/_restore?wait_for_completion=true", None);
+    leader.must(200, "POST", "/shop-books/_open", None);
+    write(&leader, "shop-books", 150..160, 64);
+    eventually(LIMIT, "the follower has the index that came back", || {
+        let (_, counted) = follower.client().json("GET", "/shop-books/_count", None).unwrap();
+        counted["count"] == 160
+    });
+    assert_same(&follower.documents("shop-books"), &leader.documents("shop-books"));
+
+    let reason = answer["snapshot"]["tandem"]["reason"].as_str().unwrap_or_default();
+    assert!(reason.contains("[shop-books] is closed and unchanged") && reason.contains("file-"), "{answer}");
+}
+
+#[test]
+fn a_closed_index_stays_restorable_if_it_is_deleted_during_the_restore_over_it() {
+    let store = Store::folder();
+    let node = node_with_repository(&store, "cancelled");
+    closed_after_snapshot(&node, &store, "books");
+    store.register(&node, json!({"max_restore_bytes_per_sec": "100b"}));
+
+    std::thread::scope(|scope| {
+        let restoring = scope.spawn(|| restore(&node, "s", "books"));
+        eventually(LIMIT, "the restore has begun", || has_replaced_files(&node));
+        node.must(200, "DELETE", "/books", None);
+        assert_eq!(restoring.join().unwrap(), 3);
+    });
+    node.must(404, "GET", "/books", None);
+
+    let kept = kept_indices(&node);
+    assert_eq!(kept[0]["name"], "books", "{kept}");
+    node.must(200, "POST", &format!("{DELETED}/{}/_restore", kept[0]["id"].as_str().unwrap()), None);
+    assert_eq!(count(&node, "books"), 150);
+}
+
+#[test]
+fn a_closed_index_that_a_snapshot_replaces_while_the_archive_is_away_reaches_the_archive() {
+    let store = Store::folder();
+    let node = node_with_repository(&store, "unarchived");
+    node.must(200, "PUT", "/_snapshot/other", Some(&json!({"type": "fs", "settings": {"location": "other"}})));
+    start_archive(&node);
+    create_index(&node, "books", 2, 0);
+    write(&node, "books", 0..10, 16);
+    node.must(200, "PUT", "/_snapshot/other/s?wait_for_completion=true", None);
+    archived(&node);
+
+    let outage = Outage::begin(&store);
+    write(&node, "books", 10..100, 16);
+    node.must(200, "POST", "/books/_close", None);
+    node.must(200, "POST", "/_snapshot/other/s/_restore?wait_for_completion=true", None);
+    assert_eq!(count(&node, "books"), 10);
+    drop(outage);
+
+    archived(&node);
+    eventually(LIMIT, "the archive has let the index go", || kept_indices(&node) == json!([]));
+    restored(&node, "done", &json!({"at": "before_deletion", "indices": "books", "rename_pattern": ".+", "rename_replacement": "old"}));
+    node.must(200, "POST", "/old/_open", None);
+    assert_eq!(count(&node, "old"), 100);
+}
+
+#[test]
+fn to_its_followers_an_index_that_is_kept_for_the_archive_is_deleted() {
+    let store = Store::folder();
+    let leader = node_with_repository(&store, "kept-leader");
+    let follower = store.node("kept-follower");
+    start_archive(&leader);
+    create_index(&leader, "books", 1, 0);
+    write(&leader, "books", 0..10, 16);
+    follow(&leader, &follower, "books", "copy");
+    archived(&leader);
+
+    let _outage = Outage::begin(&store);
+    write(&leader, "books", 10..20, 16);
+    level(&follower, "copy", 19);
+    leader.must(200, "DELETE", "/books", None);
+    eventually(LIMIT, "the follower pauses", || replication_status(&follower, "copy")["status"] == "PAUSED");
+    let status = replication_status(&follower, "copy");
+    assert!(status["reason"].as_str().unwrap().contains("IndexNotFoundException"), "{status}");
 }
 
 /// A folder may vanish during the search, which then counts as a find.

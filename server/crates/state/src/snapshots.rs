@@ -232,6 +232,8 @@ pub struct ReplacedIndex {
     pub routing: crate::IndexRouting,
     /// Whether its stores were open for its followers.
     pub was_kept_open: bool,
+    /// Its push, before the restore has paused that.
+    pub push: Option<Arc<crate::push::Push>>,
 }
 
 impl ReplacedIndex {
@@ -264,7 +266,7 @@ pub struct Deletion {
 pub struct Outcome {
     /// The UUID of the snapshot, or the id of the restore or deletion.
     pub id: String,
-    /// Why it failed as a whole.
+    /// Why it failed as a whole. For a restore, why closed indices have come back.
     pub error: Option<String>,
     /// The number of shards that a restore could not restore.
     pub failed_shards: u32,

@@ -102,9 +102,18 @@ async fn attempt(services: &Services, job: &Job) -> Result<()> {
         Job::Complete(uuid) => Box::pin(finish::complete(services, uuid)).await,
         Job::Discard(uuid) => Box::pin(finish::discard(services, uuid)).await,
         Job::Delete(id) => Box::pin(finish::delete(services, id)).await,
-        Job::EndRestore(id) => commit(services, SnapshotCommand::EndRestore(id.clone())).await,
+        Job::EndRestore(id) => end_restore(services, id).await,
         Job::Policy(name, _, workflow) => Box::pin(policies::run(services, name, *workflow)).await,
     }
+}
+
+/// Logs why closed indices have come back. Their shards no longer show it, and no request may be waiting.
+async fn end_restore(services: &Services, id: &str) -> Result<()> {
+    commit(services, SnapshotCommand::EndRestore(id.to_owned())).await?;
+    if let Some(reason) = services.cluster.state().snapshots.outcome(id).and_then(|outcome| outcome.error.as_ref()) {
+        log::warn!(reason, "a restore has failed");
+    }
+    Ok(())
 }
 
 /// The context of a job's calls.

@@ -18,7 +18,7 @@ use tandem_security::access;
 use tandem_state::archive::KeyText;
 use tandem_state::command::snapshots::{SnapshotCommand, StartRestore};
 use tandem_state::resolve::{self, IndexNames};
-use tandem_state::snapshots::{ShardOutcome, SnapshotSource};
+use tandem_state::snapshots::{Outcome, ShardOutcome, SnapshotSource};
 use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names};
 
 /// The permissions that the user needs on each restored index.
@@ -66,6 +66,8 @@ pub struct RestoreInfo {
     pub shards: u32,
     /// How many were not restored.
     pub failed_shards: u32,
+    /// Why closed indices have come back instead of being replaced.
+    pub reason: Option<String>,
 }
 
 /// A restore that is checked and has changed nothing yet.
@@ -96,6 +98,7 @@ pub async fn prepare(services: &Services, context: &Context, request: RestoreReq
         access::refuse_private(&services.access, context, "indices:data/read/search", &selected.name)?;
         access::refuse_private(&services.access, context, "indices:data/write/index", name)?;
     }
+    targets.keys().try_for_each(|name| refuse_unkept(&state, name))?;
     context.warnings.extend(warnings(&request.index_settings));
     let mut indices = Vec::new();
     let mut compared = Vec::new();
@@ -180,12 +183,25 @@ impl PreparedRestore {
             return Ok(None);
         }
 
-        let failed_shards = completion(services, context, &id).await?.failed_shards;
+        let Outcome { failed_shards, error: reason, .. } = completion(services, context, &id).await?;
         if failed_shards > 0 {
             context.audit.mark_failed();
         }
-        Ok(Some(RestoreInfo { indices, shards, failed_shards }))
+        context.warnings.extend(reason.clone());
+        Ok(Some(RestoreInfo { indices, shards, failed_shards, reason }))
     }
+}
+
+/// Refuses to replace a closed index while a node may be of a release that destroys it before the snapshot is read.
+fn refuse_unkept(state: &ClusterState, name: &str) -> Result<()> {
+    let is_closed = state.indices.get(name).is_some_and(|index| index.state == IndexState::Close);
+    if !is_closed || state.feature_level >= feature_level::KEPT_UNTIL_RESTORED {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!(
+        "cannot restore over the closed index [{name}] until all nodes are upgraded, because a failed restore would destroy it. Finish the \
+         upgrade, restore under another name, or delete the index first"
+    )))
 }
 
 /// The global state holds settings and pipelines that affect all users, so restoring it requires unlimited permissions.
@@ -220,6 +236,7 @@ fn find(state: &ClusterState, manifests: &[Arc<Manifest>], request: &RestoreRequ
         let reason = format!("[{}:{}] snapshot does not exist", request.repository, request.snapshot);
         return Err(Error::named("snapshot_restore_exception", 500, reason));
     };
+    // This also keeps an encrypted snapshot from the nodes of earlier releases.
     state.require_feature_level(manifest.feature_level, &format!("the snapshot [{}]", request.snapshot))?;
     Ok(Arc::clone(manifest))
 }
@@ -322,4 +339,56 @@ fn shard_of(outcome: &ShardOutcome) -> ShardMetadata {
         ShardOutcome::Failed { .. } => PrimaryTerm(0),
     };
     ShardMetadata { primary_term, in_sync: BTreeSet::new(), history: HistoryId(String::new()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_state::snapshots::SnapshotHeader;
+
+    fn cluster(feature_level: u32) -> ClusterState {
+        let index = IndexMetadata {
+            name: "shut".into(),
+            uuid: IndexUuid("u".into()),
+            creation_date: 1,
+            state: IndexState::Close,
+            settings: Arc::default(),
+            settings_version: 1,
+            mapping: Arc::default(),
+            aliases: BTreeMap::new(),
+            aliases_version: 1,
+            origin: IndexOrigin::Empty,
+            shards: Vec::new(),
+            rollover_info: BTreeMap::new(),
+            own_filters: Vec::new(),
+            shared_settings: Default::default(),
+            overridden_values: Default::default(),
+            stays_replicated: false,
+        };
+        let indices = [(index.name.clone(), Arc::new(index))].into_iter().collect();
+        ClusterState { indices, feature_level, ..ClusterState::default() }
+    }
+
+    #[test]
+    fn a_closed_index_is_replaced_only_once_every_node_keeps_it() {
+        let mixed = cluster(feature_level::KEPT_UNTIL_RESTORED - 1);
+        assert!(refuse_unkept(&mixed, "shut").is_err());
+        assert!(refuse_unkept(&mixed, "new").is_ok());
+        assert!(refuse_unkept(&cluster(feature_level::KEPT_UNTIL_RESTORED), "shut").is_ok());
+    }
+
+    #[test]
+    fn an_encrypted_snapshot_is_restored_only_once_every_node_can_read_it() {
+        let manifests = [Arc::new(Manifest {
+            header: SnapshotHeader { name: "s".into(), key_id: Some("k".into()), ..SnapshotHeader::default() },
+            cluster_uuid: "c".into(),
+            feature_level: feature_level::ENCRYPTED_SNAPSHOTS,
+            end_millis: 0,
+            indices: BTreeMap::new(),
+            failures: Vec::new(),
+        })];
+        let request = RestoreRequest { snapshot: "s".into(), ..RestoreRequest::default() };
+        assert!(find(&cluster(feature_level::ENCRYPTED_SNAPSHOTS - 1), &manifests, &request).is_err());
+        assert!(find(&cluster(feature_level::ENCRYPTED_SNAPSHOTS), &manifests, &request).is_ok());
+    }
 }

@@ -162,7 +162,11 @@ async fn restore_snapshot(app: App, mut call: Call) -> Result<Response> {
         return Response::ok(&json!({"accepted": true}));
     };
     let shards = json!({"total": info.shards, "failed": info.failed_shards, "successful": info.shards.saturating_sub(info.failed_shards)});
-    Response::ok(&json!({"snapshot": {"snapshot": call.value("snapshot"), "indices": info.indices, "shards": shards}}))
+    let mut answer = json!({"snapshot": {"snapshot": call.value("snapshot"), "indices": info.indices, "shards": shards}});
+    if let Some(reason) = info.reason {
+        answer["snapshot"]["tandem"]["reason"] = reason.into();
+    }
+    Response::ok(&answer)
 }
 
 async fn verify_snapshot(app: App, call: Call) -> Result<Response> {

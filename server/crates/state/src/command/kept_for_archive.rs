@@ -1,9 +1,12 @@
-//! Keeps a deleted index until the archive has its last writes, as one that replication has [deleted](crate::deleted).
+//! Keeps a deleted index until the archive has its last writes, as one that replication has [deleted](crate::deleted). The closed index
+//! below an unfinished restore is kept in the same way, until it expires.
 //!
 //! The command deletes the index as it would without an archive, with all its checks and effects. Only then are its shards put back.
 
 use super::retired::retire;
+use super::snapshots::replaced;
 use super::{Command, DeleteIndex, Facts};
+use crate::allocation::{Scope, allocate};
 use crate::retired::RetiredReason;
 use crate::{ClusterState, IndexMetadata, IndexRouting};
 use std::collections::BTreeSet;
@@ -14,6 +17,8 @@ use tandem_common::{IndexUuid, PrimaryTerm, Result, feature_level};
 pub(super) struct DeletedIndex {
     index: Arc<IndexMetadata>,
     routing: Arc<IndexRouting>,
+    /// Whether a snapshot was being restored over it. The archive had its last writes before that began.
+    was_replaced: bool,
 }
 
 impl DeletedIndex {
@@ -25,7 +30,14 @@ impl DeletedIndex {
             return None;
         }
         let routing = Arc::clone(state.routing.get(&index.uuid)?);
-        Some(Self { index: Arc::clone(index), routing })
+        Some(Self { index: Arc::clone(index), routing, was_replaced: false })
+    }
+
+    /// Returns the closed index that the restore of `index` is replacing, if any.
+    fn below_restore(state: &ClusterState, index: &IndexMetadata) -> Option<Self> {
+        let closed = state.snapshots.replaced.get(&index.uuid)?;
+        let (index, routing) = replaced::returning(state, closed, index);
+        Some(Self { index, routing, was_replaced: true })
     }
 
     /// Puts the index back as a deleted one. No other index may have taken its name yet.
@@ -40,7 +52,10 @@ impl DeletedIndex {
         retire(state, facts, (&uuid, PrimaryTerm(0)), "", RetiredReason::Deleted)?;
         if let Some(retired) = state.retired.get_mut(&uuid).map(Arc::make_mut) {
             retired.expires = true;
-            retired.awaits_archive = true;
+            retired.awaits_archive = !self.was_replaced;
+        }
+        if self.was_replaced {
+            allocate(state, facts, Scope::All);
         }
         Ok(())
     }
@@ -52,13 +67,14 @@ fn is_archived(state: &ClusterState) -> bool {
 
 /// Returns the indices that a command is about to delete, and that are to be kept.
 pub(super) fn deleted_by(state: &ClusterState, command: &Command) -> Vec<DeletedIndex> {
-    if !is_archived(state) {
+    if !is_archived(state) && state.snapshots.replaced.is_empty() {
         return Vec::new();
     }
     let mut deleted = command.deleted_indices(state);
     deleted.sort_by_key(|index| &index.uuid);
     deleted.dedup_by_key(|index| &index.uuid);
-    deleted.into_iter().filter_map(|index| DeletedIndex::before_deletion(state, index)).collect()
+    let kept = |index| DeletedIndex::before_deletion(state, index).or_else(|| DeletedIndex::below_restore(state, index));
+    deleted.into_iter().filter_map(kept).collect()
 }
 
 /// Keeps the stores of an index open that has just been closed, so that the archive can read its last writes from them.

@@ -136,7 +136,8 @@ impl SnapshotCommand {
             Self::EndRestore(id) => {
                 let restore = snapshots.restores.remove(id).ok_or_else(|| not_running(id))?;
                 let failed_shards = restore_failures(state, &restore).ok_or_else(|| not_running(id))?;
-                note(&mut snapshots, Outcome { id: id.clone(), error: None, failed_shards, ended_millis });
+                let error = replaced::failure(state, &restore);
+                note(&mut snapshots, Outcome { id: id.clone(), error, failed_shards, ended_millis });
                 state.snapshots = Arc::new(snapshots);
                 state.forget_unused_restore_keys();
                 for uuid in restore.indices.keys() {

@@ -1,4 +1,5 @@
-//! Keeps a closed index while a snapshot is restored over it, and brings it back if the restore fails.
+//! Keeps a closed index while a snapshot is restored over it, and brings it back if the restore fails. A deletion meanwhile is how a restore is
+//! cancelled, so it leaves the closed index among the [deleted](crate::deleted) ones.
 //!
 //! The restored index takes no write before it is whole, so nothing is lost by going back.
 
@@ -6,7 +7,8 @@ use super::restore::keep_strict;
 use crate::allocation::{Scope, allocate};
 use crate::command::synchronous;
 use crate::facts::Facts;
-use crate::snapshots::ReplacedIndex;
+use crate::push::Push;
+use crate::snapshots::{ReplacedIndex, Restore};
 use crate::{AliasMetadata, ClusterState, IndexMetadata, IndexRouting, Unassigned, UnassignedReason};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +28,9 @@ pub(super) fn keep(state: &mut ClusterState, closed: &Arc<IndexMetadata>, facts:
             copy.unassign(Unassigned::new(UnassignedReason::IndexReopened, facts.at_millis));
         }
     }
-    let replaced = ReplacedIndex { index: Arc::clone(closed), routing, was_kept_open: state.kept_open.contains(&closed.uuid) };
+    let was_kept_open = state.kept_open.contains(&closed.uuid);
+    let push = state.pushes.get(&closed.uuid).cloned();
+    let replaced = ReplacedIndex { index: Arc::clone(closed), routing, was_kept_open, push };
     Arc::make_mut(&mut state.snapshots).replaced.insert(closed.uuid.clone(), Arc::new(replaced));
 }
 
@@ -38,12 +42,45 @@ pub(in crate::command) fn forget(state: &mut ClusterState, uuid: &IndexUuid) -> 
     Arc::make_mut(&mut state.snapshots).replaced.remove(uuid)
 }
 
+/// Says which closed indices come back at the end of a restore, and why. The failures of their shards go with their replacements.
+pub(super) fn failure(state: &ClusterState, restore: &Restore) -> Option<String> {
+    let replaced = restore.indices.keys().filter(|uuid| state.snapshots.replaced.contains_key(*uuid));
+    let failed: Vec<&Arc<IndexMetadata>> = replaced.filter_map(|uuid| state.index_by_uuid(uuid)).collect();
+    let first = failed.first()?;
+    let (shard, _) = (0u32..).zip(&first.shards).find(|(_, shard)| shard.in_sync.is_empty())?;
+
+    let unassigned = state.primary(&first.uuid, shard)?.unassigned.as_ref()?;
+    let cause = if unassigned.details.is_empty() { "no node accepts it" } else { &unassigned.details };
+    let mut reason = format!("[{}] is closed and unchanged, because shard [{shard}] was not restored: {cause}", first.name);
+    if failed.len() > 1 {
+        reason.push_str(&format!(". [{}] closed indices in all were not replaced", failed.len()));
+    }
+    Some(reason)
+}
+
 /// Puts a closed index back in the place of the one whose restore has failed.
 pub(super) fn bring_back(state: &mut ClusterState, facts: &mut Facts, uuid: &IndexUuid) {
     let Some(replaced) = forget(state, uuid) else { return };
     let Some(failed) = state.index_by_uuid(uuid).cloned() else { return };
     let before = state.clone();
 
+    let (index, routing) = returning(state, &replaced, &failed);
+    state.routing.insert(uuid.clone(), routing);
+    state.indices.insert(failed.name.clone(), index);
+    if replaced.was_kept_open {
+        state.kept_open.insert(uuid.clone());
+    }
+    resume_push(state, &replaced);
+    synchronous::index_filled(state, &before, &failed.name, true, facts);
+    allocate(state, facts, Scope::All);
+}
+
+/// Returns a closed index as it takes the place of its `failed` replacement, with its routing.
+pub(in crate::command) fn returning(
+    state: &ClusterState,
+    replaced: &ReplacedIndex,
+    failed: &IndexMetadata,
+) -> (Arc<IndexMetadata>, Arc<IndexRouting>) {
     let mut index = IndexMetadata::clone(&replaced.index);
     // The index may have been retired meanwhile.
     index.name.clone_from(&failed.name);
@@ -54,16 +91,25 @@ pub(super) fn bring_back(state: &mut ClusterState, facts: &mut Facts, uuid: &Ind
     for (shard, restored) in index.shards.iter_mut().zip(&failed.shards) {
         shard.primary_term = shard.primary_term.max(restored.primary_term);
     }
-    keep_strict(state, &failed, &mut index);
+    keep_strict(state, failed, &mut index);
 
-    let name = index.name.clone();
-    state.routing.insert(uuid.clone(), Arc::new(IndexRouting { index: name.clone(), ..replaced.routing.clone() }));
-    state.indices.insert(name.clone(), Arc::new(index));
-    if replaced.was_kept_open {
-        state.kept_open.insert(uuid.clone());
+    let routing = IndexRouting { index: index.name.clone(), ..replaced.routing.clone() };
+    (Arc::new(index), Arc::new(routing))
+}
+
+/// Undoes the pause that the restore gave a push. One that was put meanwhile has read the replacement, so it ends instead.
+fn resume_push(state: &mut ClusterState, replaced: &ReplacedIndex) {
+    let uuid = &replaced.index.uuid;
+    let Some(present) = state.pushes.get(uuid) else { return };
+    if !present.has_lost_history {
+        state.end_pushed_history(uuid, "has come back after a failed restore");
+        return;
     }
-    synchronous::index_filled(state, &before, &name, true, facts);
-    allocate(state, facts, Scope::All);
+
+    if let Some(former) = replaced.push.as_ref().filter(|former| former.epoch.wrapping_add(1) == present.epoch) {
+        let resumed = Push { epoch: present.epoch.wrapping_add(1), ..Push::clone(former) };
+        state.pushes.insert(uuid.clone(), Arc::new(resumed));
+    }
 }
 
 /// Returns the aliases of an index, as far as other indices have not taken their names or their writes during the restore.

@@ -234,7 +234,10 @@ impl StartRestore {
 pub fn restore_failures(state: &ClusterState, restore: &Restore) -> Option<u32> {
     let mut failed = 0;
     for (uuid, shards) in &restore.indices {
-        let Some(index) = state.index_by_uuid(uuid) else {
+        let is_kept_as_deleted = state.retired.get(uuid).is_some_and(|retired| retired.expires);
+        let is_deleted = is_kept_as_deleted && state.feature_level >= feature_level::KEPT_UNTIL_RESTORED;
+        let present = if is_deleted { None } else { state.index_by_uuid(uuid) };
+        let Some(index) = present else {
             failed += shards;
             continue;
         };

@@ -1,13 +1,14 @@
 //! Tests that apply snapshot commands and check the resulting state.
 
 use super::*;
-use crate::archive::KeyText;
+use crate::archive::{ArchiveConfig, KeyText};
 use crate::archive_restores::ArchivePoint;
 use crate::command::archive::{ArchiveCommand, StartArchive};
 use crate::command::tests::{cluster_with, create, facts, joined_as, start_all};
 use crate::command::{Command, DeleteIndex, SetIndexState};
+use crate::push::{Push, PushVersions};
 use crate::snapshots::{RunningIndex, SnapshotHeader, SnapshotSource};
-use crate::{IndexMetadata, IndexOrigin, IndexState};
+use crate::{IndexMetadata, IndexOrigin, IndexState, Unassigned, UnassignedReason};
 use std::time::Duration;
 use tandem_common::{IndexUuid, Settings};
 
@@ -134,6 +135,80 @@ fn a_restore_over_a_closed_index_keeps_its_identity_and_forks_its_history() {
     assert_eq!(state.indices["a"].origin, IndexOrigin::Empty);
     apply(&mut state, SnapshotCommand::EndRestore("id".into())).unwrap();
     assert_eq!(state.snapshots.outcome("id").unwrap().failed_shards, 0);
+}
+
+fn running_push() -> Push {
+    Push {
+        epoch: 1,
+        paused: None,
+        alias: "old".into(),
+        target: "a".into(),
+        target_uuid: "t".into(),
+        target_type: None,
+        target_stream: None,
+        versions: PushVersions::Keep,
+        starts: Vec::new(),
+        is_back: false,
+        offsets: Vec::new(),
+        settings: Default::default(),
+        former_settings: Default::default(),
+        has_lost_history: false,
+        snapshot_documents: Vec::new(),
+        target_history: None,
+    }
+}
+
+/// Fails the first shard of `a` until the restore gives up, and ends that.
+fn fail_restore(state: &mut ClusterState) {
+    let uuid = IndexUuid("u-a".into());
+    let started_id = state.primary(&uuid, 1).unwrap().allocation_id.clone().unwrap();
+    Command::ShardStarted(crate::command::shards::started(&uuid, 1, &started_id)).apply(state, &mut facts()).unwrap();
+    let why = Unassigned { failed_attempts: 100, ..Unassigned::new(UnassignedReason::AllocationFailed, 0) };
+    state.routing_mut(&uuid).unwrap().shards[0][0].unassign(why);
+    apply(state, SnapshotCommand::EndRestore("id".into())).unwrap();
+}
+
+#[test]
+fn a_failed_restore_lets_the_push_of_the_closed_index_go_on_and_ends_that_of_its_replacement() {
+    let uuid = IndexUuid("u-a".into());
+    for is_of_replacement in [false, true] {
+        let mut state = cluster();
+        state.feature_level = feature_level::KEPT_UNTIL_RESTORED;
+        state.pushes.insert(uuid.clone(), Arc::new(running_push()));
+        close(&mut state).unwrap();
+        let command = restore(&state, "a");
+        apply(&mut state, command).unwrap();
+        assert!(state.pushes[&uuid].paused.is_some());
+        if is_of_replacement {
+            state.pushes.insert(uuid.clone(), Arc::new(Push { epoch: 77, ..running_push() }));
+        }
+
+        fail_restore(&mut state);
+        let push = &state.pushes[&uuid];
+        assert_eq!((push.paused.is_some(), push.has_lost_history), (is_of_replacement, is_of_replacement));
+    }
+}
+
+#[test]
+fn a_deleted_index_is_kept_for_the_archive_only_at_a_feature_level_whose_marks_earlier_releases_refuse() {
+    for (level, is_kept) in [(feature_level::DELETIONS_AWAIT_ARCHIVE - 1, false), (feature_level::DELETIONS_AWAIT_ARCHIVE, true)] {
+        let mut state = cluster();
+        state.feature_level = level;
+        Arc::make_mut(&mut state.archive).config = Some(ArchiveConfig {
+            repository: "r".into(),
+            is_on: true,
+            interval: Duration::from_secs(1),
+            retention: Duration::from_secs(10),
+            kept_until_millis: 0,
+            check_every: None,
+            key: KeyText(String::new()),
+            encrypt: false,
+            timeline: None,
+        });
+        let uuid = IndexUuid("u-a".into());
+        Command::DeleteIndex(DeleteIndex { uuids: vec![uuid.clone()] }).apply(&mut state, &mut facts()).unwrap();
+        assert_eq!(state.is_kept_for_archive(&uuid), is_kept);
+    }
 }
 
 #[test]
