@@ -128,3 +128,11 @@ pub const MIGRATED_AGES: u32 = 14;
 pub const WATCHED_PUSH_TARGETS: u32 = 14;
 /// A paused follower or group stores the cause of its pause beside the text.
 pub const PAUSE_CAUSES: u32 = 14;
+/// An index lists the pipelines that alters have run on it.
+pub const RECORDED_PIPELINES: u32 = 14;
+/// The char filters of a new index apply to its synonym rules.
+pub const FILTERED_SYNONYMS: u32 = 14;
+/// A write fails if a pipeline of its index is missing, also one that was named before level 4.
+pub const REQUIRED_PIPELINES: u32 = 14;
+/// The cluster state keeps an event until its channel has taken it.
+pub const UNSENT_EVENTS: u32 = 14;

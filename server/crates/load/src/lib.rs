@@ -63,6 +63,7 @@ mod stray_quotes;
 mod survey;
 mod table;
 mod tally;
+mod templated;
 #[cfg(test)]
 mod tests;
 mod traits;

@@ -133,6 +133,22 @@ impl IndexMetadata {
         self.mapping = mapping.with_rules_of(&self.mapping).into_shared();
     }
 
+    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping.
+    ///
+    /// # Errors
+    /// The mapping needs a higher level. Followers of every release pause on this error.
+    pub fn check_follower_level(&self, level: u32) -> Result<()> {
+        let rule = self.mapping.token_rule();
+        if level >= feature_level::TOKEN_RULE && rule.at_level(level) != rule {
+            return Err(Error::illegal_argument(format!(
+                "[{}] cannot be followed until all nodes of the follower cluster are upgraded: its synonyms require feature level [{}]",
+                self.name,
+                feature_level::FILTERED_SYNONYMS
+            )));
+        }
+        Ok(())
+    }
+
     /// Whether [`Self::replace_mapping`] would change nothing.
     pub(crate) fn has_mapping(&self, mapping: &Mapping) -> bool {
         *self.mapping == *mapping || *self.mapping == mapping.with_rules_of(&self.mapping)

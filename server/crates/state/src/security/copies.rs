@@ -88,7 +88,7 @@ impl ClusterState {
                 feature_level::INHERITED_RULES
             )));
         }
-        Ok(())
+        index.check_follower_level(level)
     }
 }
 
