@@ -172,6 +172,14 @@ fn a_standby_of_the_earlier_release_admits_no_former_user_and_takes_a_copy_witho
     let readiness = || standby.must(200, "GET", "/_plugins/_replication/_group/standby/_readiness", None);
     eventually_seen(LIMIT, "the standby is ready", readiness, |answer| answer["ready"] == true);
 
+    // A new index gets no tokens that the standby does not know.
+    let analysis = json!({
+        "filter": {"short": {"type": "synonym", "synonyms": ["tv, television"]}},
+        "analyzer": {"default": {"char_filter": ["html_strip"], "tokenizer": "standard", "filter": ["short"]}},
+    });
+    leader.must(200, "PUT", "/synonyms", Some(&json!({"settings": {"number_of_replicas": 0, "analysis": analysis}})));
+    eventually(LIMIT, "the standby has the index with synonyms", || status_of("disabled", "synonyms") == 200);
+
     // A copy under a rule would stop the whole group there.
     leader.must(200, "PUT", "/staff", Some(&json!({"settings": {"number_of_replicas": 0, "blocks.write": true}})));
     let hidden = json!({"index_patterns": ["staff"], "allowed_actions": ["read"], "fls": ["~salary"]});

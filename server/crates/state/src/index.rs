@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, PROVIDED_NAME};
-use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId};
+use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId, feature_level};
 use tandem_mapping::Mapping;
 
 /// The metadata of one index.
@@ -139,7 +139,7 @@ impl IndexMetadata {
     /// The mapping needs a higher level. Followers of every release pause on this error.
     pub fn check_follower_level(&self, level: u32) -> Result<()> {
         let rule = self.mapping.token_rule();
-        if level >= feature_level::TOKEN_RULE && rule.at_level(level) != rule {
+        if rule.at_level(level) != rule {
             return Err(Error::illegal_argument(format!(
                 "[{}] cannot be followed until all nodes of the follower cluster are upgraded: its synonyms require feature level [{}]",
                 self.name,

@@ -120,6 +120,7 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     }
     context.warnings.extend(warnings(&command.settings));
     super::vector_format::choose(&mut command);
+    super::token_rule::fit_followers(services, context, &mut command).await;
     let uuid = command.uuid.clone();
     services.cluster.submit(context, Command::CreateIndex(command)).await?;
     let shards_acknowledged = wait_for_copies(services, context, &uuid, wanted).await;

@@ -2,12 +2,11 @@
 //! more of it all the same.
 
 use crate::Services;
-use crate::ask::{STATS_TIMEOUT, ask};
-use crate::requests::GetFollowerLevels;
+use crate::monitor::follower_levels::followers_below;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::security::{INTERNAL_ATTRIBUTES, User, UserKind};
-use tandem_common::{Context, Error, Result, Settings, blocking, feature_level, join_all, pattern};
+use tandem_common::{Context, Error, Result, Settings, blocking, feature_level, pattern};
 use tandem_security::access;
 use tandem_security::authorization::{Authorizer, Grants};
 use tandem_state::security::{CopySource, InternalUser, Role};
@@ -40,11 +39,8 @@ pub(crate) async fn refuse_older_follower(
         return Ok(());
     }
 
-    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, GetFollowerLevels, STATS_TIMEOUT)).collect();
-    let answers = join_all(asked).await;
-    let level = answers.into_iter().flatten().filter_map(|levels| levels.get(&group.peer.uuid).copied()).max();
-    // A follower that has not called is not known to be older, and its outage must not keep anybody from restoring.
-    if level.is_some_and(|level| (1..feature_level::INHERITED_RULES).contains(&level)) {
+    let older = followers_below(services, context, feature_level::INHERITED_RULES).await;
+    if older.contains(&group.peer.uuid) {
         return Err(Error::illegal_argument(format!(
             "[{}] would keep the document and field rules of its source, which the cluster [{}] of group [{}] cannot enforce. Upgrade \
              that cluster first, or choose a name that the group excludes",

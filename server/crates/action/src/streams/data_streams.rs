@@ -1,6 +1,7 @@
 //! `indices:admin/data_stream/{create,get,delete}`.
 
 use crate::Services;
+use crate::admin::token_rule;
 use crate::admin::create_index::{self, NewIndex};
 use crate::admin::{Acknowledged, delete_index, vector_format};
 use serde_json::Value;
@@ -39,6 +40,7 @@ pub(super) async fn create_permitted(services: &Services, context: &Context, nam
     resolve::refuse_read_only(&state)?;
     let mut index = backing_index(&state, name, 1, &state.templates.for_stream(state.name_for_templates(name))?.1.timestamp_field)?;
     vector_format::choose(&mut index);
+    token_rule::fit_followers(services, context, &mut index).await;
     let uuid = index.uuid.clone();
     let command = StreamCommand::Create { name: name.to_owned(), index: Box::new(index) };
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;

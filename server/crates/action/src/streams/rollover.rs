@@ -3,6 +3,7 @@
 use super::data_streams::backing_index;
 use super::{rollover_body, stats};
 use crate::Services;
+use crate::admin::token_rule;
 use crate::admin::create_index::{self, NewIndex};
 use crate::admin::vector_format;
 use serde_json::{Map, Value};
@@ -98,6 +99,7 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
     }
     context.warnings.extend(warnings(&index.settings));
     vector_format::choose(&mut index);
+    token_rule::fit_followers(services, context, &mut index).await;
     let uuid = index.uuid.clone();
     let command = StreamCommand::Rollover(Box::new(Rollover { target, old: old.uuid.clone(), index, met_conditions }));
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;
