@@ -56,7 +56,7 @@ mod process;
 mod protect;
 mod raft;
 mod reader_contexts;
-mod rehearsal;
+mod drill;
 mod reindex;
 mod relocation;
 mod replaced;

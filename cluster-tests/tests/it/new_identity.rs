@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, copy_folder, eventually};
 
-const REHEARSAL: &str = "node.new_identity=rehearsal";
+const DRILL: &str = "node.new_identity=rehearsal";
 
 fn uuid_of(node: &TestNode) -> Value {
     node.must(200, "GET", "/", None)["cluster_uuid"].take()
@@ -62,7 +62,7 @@ fn a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
     west.must(200, "POST", "/_plugins/_notifications/configs", Some(&json!({"config_id": "c", "config": channel})));
 
     let mut copy = copies_of(&regions.sides[1..], "west").remove(0);
-    copy.configure([REHEARSAL.to_owned(), repositories, format!("cluster.remote.configured.seeds={}", east.seed())]);
+    copy.configure([DRILL.to_owned(), repositories, format!("cluster.remote.configured.seeds={}", east.seed())]);
     copy.restart();
     let uuid = uuid_of(&copy);
     assert_ne!(uuid, uuid_of(west));
@@ -103,7 +103,7 @@ fn a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node()
     let (uuid, mut nodes) = (uuid_of(original.any()), copies_of(&original.nodes, "east"));
     original.nodes.iter_mut().for_each(TestNode::kill);
     let traps: Vec<TcpListener> = original.nodes.iter().map(|node| TcpListener::bind(node.seed()).unwrap()).collect();
-    nodes.iter_mut().for_each(|node| node.configure([REHEARSAL.to_owned()]));
+    nodes.iter_mut().for_each(|node| node.configure([DRILL.to_owned()]));
     let mut copy = TestCluster { nodes, network: None, links: Vec::new() };
     // The third is missed for a while, so the others have only its old address.
     copy.nodes[..2].iter_mut().for_each(TestNode::spawn);
@@ -149,7 +149,7 @@ fn copies_of_nodes_neither_join_nor_disturb_their_running_original() {
     for copy in &mut copies {
         copy.kill();
         copy.take_settings("discovery.seed_hosts");
-        copy.configure([REHEARSAL.to_owned(), format!("discovery.seed_hosts={}", seeds.join(","))]);
+        copy.configure([DRILL.to_owned(), format!("discovery.seed_hosts={}", seeds.join(","))]);
     }
     copies.iter_mut().for_each(TestNode::spawn);
     let copy = TestCluster { nodes: copies, network: None, links: Vec::new() };

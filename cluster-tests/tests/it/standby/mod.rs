@@ -4,7 +4,7 @@ mod files;
 mod open;
 mod secured;
 mod snapshots;
-mod trials;
+mod preflights;
 
 use crate::NODE;
 use serde_json::{Value, json};

@@ -42,13 +42,16 @@ pub trait Request: Serialize + DeserializeOwned + Send + 'static {
 #[macro_export]
 macro_rules! requests {
     (@struct [$($head:tt)*] ($($ty:ty),*)) => { $($head)*($(pub $ty),*); };
-    (@struct [$($head:tt)*] {$($field:ident: $ty:ty),*}) => { $($head)* { $(pub $field: $ty),* } };
+    (@struct [$($head:tt)*] {$($(#[$attribute:meta])* $field:ident: $ty:ty),*}) => {
+        $($head)* { $($(#[$attribute])* pub $field: $ty),* }
+    };
     (@struct [$($head:tt)*]) => { $($head)*; };
     (
         $handlers:ident by $rpc:ident, |$services:ident: &$Services:ty, $context:ident|
         $(
             $(#[$doc:meta])+
-            $name:ident $(($($part:ident: $Part:ty),+))? $({$($field:ident: $Field:ty),+})? -> $Response:ty,
+            $name:ident $(($($part:ident: $Part:ty),+))? $({$($(#[$attribute:meta])* $field:ident: $Field:ty),+})?
+            -> $Response:ty,
             $tags:literal => $response_tags:literal $body:block
         )+
     ) => {
@@ -58,7 +61,7 @@ macro_rules! requests {
                 #[derive(Clone, Debug, ::serde::Serialize, ::serde::Deserialize)]
                 #[allow(missing_docs, unreachable_pub, reason = "the row describes and names the fields")]
                 pub struct $name
-            ] $(($($Part),+))? $({$($field: $Field),+})?);
+            ] $(($($Part),+))? $({$($(#[$attribute])* $field: $Field),+})?);
 
             impl $crate::ask::Request for $name {
                 type Services = $Services;

@@ -27,7 +27,7 @@ pub mod snapshots;
 pub mod streams;
 pub mod task_manager;
 pub mod tenants;
-pub mod trials;
+pub mod preflights;
 pub mod vectors;
 pub mod workflow;
 pub mod write;

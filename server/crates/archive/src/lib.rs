@@ -23,7 +23,7 @@ pub mod write;
 
 use tandem_action::ask::Handler;
 use tandem_failover::observe::pair_status::set_archive_reporter;
-use tandem_failover::observe::readiness::trials::set_archive_trial;
+use tandem_failover::observe::readiness::preflights::set_archive_preflight;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.
@@ -38,7 +38,7 @@ pub const REQUESTS: &[&[Handler<CcrServices>]] = &[
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
-    set_archive_trial(services, |services, leader| Box::pin(standby::trial(services, leader)));
+    set_archive_preflight(services, |services, leader| Box::pin(standby::preflight(services, leader)));
     set_archive_reporter(services, |services| Box::pin(status::report_for_pair(services)));
     write::start(services);
     check::start(services);

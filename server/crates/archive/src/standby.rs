@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_common::{Result, join_all, poll_until};
-use tandem_failover::observe::readiness::trials::Leader;
+use tandem_failover::observe::readiness::preflights::Leader;
 use tandem_following::CcrServices;
 use tandem_state::archive::ArchiveConfig;
 
@@ -36,7 +36,7 @@ async fn written_millis(services: &CcrServices, name: &str, timeline: &str) -> R
 }
 
 /// Returns why this standby could not go on with its leader's archive.
-pub(crate) async fn trial(services: CcrServices, leader: Leader) -> Option<String> {
+pub(crate) async fn preflight(services: CcrServices, leader: Leader) -> Option<String> {
     poll_until(LOOK_INTERVAL, GRACE, || look(&services, leader), Option::is_none).await
 }
 

@@ -41,7 +41,7 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
     services.indices.follower_levels().record(context, request.feature_level);
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
-    if state.rehearsal_over(&request.index).is_some() {
+    if state.drill_over(&request.index).is_some() {
         return Err(Error::IndexNotFound { index: request.index });
     }
     if !state.indices.contains_key(&request.index)

@@ -3,7 +3,7 @@
 use crate::coverage;
 use crate::election::Takeover;
 use crate::observations::{Differences, Observations, Survey};
-use crate::preflight::Trials;
+use crate::preflight::Preflights;
 use crate::replica::{self, Replicas};
 use crate::sync::GroupSynchronous;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,8 +55,8 @@ pub struct Findings {
     pub disconnected: BTreeSet<String>,
     /// The definitions that differ, by kind; `None` if they could not be compared.
     pub definitions: Option<BTreeMap<String, Differences>>,
-    /// The last result of the trials; `None` if there is none, or nothing to try.
-    pub trials: Option<Trials>,
+    /// The last result of the preflight checks; `None` if there is none, or nothing to try.
+    pub preflights: Option<Preflights>,
 }
 
 /// Returns the readiness of a followed group.

@@ -1,7 +1,7 @@
 //! What an assessment needs to know besides the committed state.
 
 use crate::election::Report;
-use crate::preflight::Trials;
+use crate::preflight::Preflights;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::{Error, Result};
@@ -58,7 +58,7 @@ pub struct Observations<'a> {
     /// On the follower, by index.
     pub streams: BTreeMap<String, Stream>,
     /// On the follower. The result has its own age.
-    pub preflight: Result<Trials>,
+    pub preflight: Result<Preflights>,
     /// On the leader.
     pub links: Links,
     /// For how long this node is known not to have reached the other cluster.

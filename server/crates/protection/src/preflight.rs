@@ -1,4 +1,4 @@
-//! The result of the preflight checks, which the REST API calls trials.
+//! The result of the preflight checks, which the REST API calls preflight checks.
 
 use crate::findings::{Findings, NAMED_MAX, with_rest};
 use crate::observations::AGE_MAX;
@@ -8,9 +8,9 @@ use tandem_api::problem::ProblemKind;
 use tandem_common::Result;
 use tandem_state::preflight::{About, Kind};
 
-/// The last result of the trials of a group, or of the followers of a leader that are in no group.
+/// The last result of the preflight checks of a group, or of the followers of a leader that are in no group.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Trials {
+pub struct Preflights {
     /// When they began, in epoch milliseconds.
     pub tried_at_millis: i64,
     /// How long ago that is.
@@ -20,21 +20,21 @@ pub struct Trials {
     /// Whether the leader has run all that it had to. OpenSearch runs none.
     pub is_compared: bool,
     /// Those that fail here and not on the leader, by kind and subject.
-    pub failed: Vec<FailedTrial>,
+    pub failed: Vec<FailedPreflight>,
     /// Whether something that they depend on has changed since.
     pub is_outdated: bool,
     /// Why this cluster could not run them.
     pub own_error: Option<String>,
-    /// Why the leader could not, although its release has trials.
+    /// Why the leader could not, although its release has preflight checks.
     pub leader_error: Option<String>,
     /// Why this standby could not go on with its leader's archive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_problem: Option<String>,
 }
 
-/// A trial that has failed.
+/// A preflight check that has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FailedTrial {
+pub struct FailedPreflight {
     /// What was tried.
     pub kind: Kind,
     /// On what; empty for the cluster.
@@ -43,7 +43,7 @@ pub struct FailedTrial {
     pub reason: String,
 }
 
-impl Trials {
+impl Preflights {
     /// Returns why the result does not tell how things are now. That the leader is away is a problem of its own.
     fn why_inconclusive(&self, findings: &Findings) -> Option<String> {
         if let Some(error) = &self.own_error {
@@ -59,13 +59,13 @@ impl Trials {
         }
     }
 
-    /// Returns a sentence for each kind of trial that has failed.
+    /// Returns a sentence for each kind of preflight check that has failed.
     fn sentences(&self) -> Vec<String> {
-        let one = |failed: &FailedTrial| match failed.subject.as_str() {
+        let one = |failed: &FailedPreflight| match failed.subject.as_str() {
             "" => failed.reason.clone(),
             subject => format!("[{subject}] {}", failed.reason),
         };
-        let of_kind = |all: &[FailedTrial]| {
+        let of_kind = |all: &[FailedPreflight]| {
             let first: Vec<String> = all.iter().take(NAMED_MAX).map(one).collect();
             format!("{}: {}", all[0].kind.failure(), with_rest(first.join("; "), all.len() - first.len()))
         };
@@ -87,20 +87,20 @@ impl Trials {
 }
 
 impl Findings {
-    pub(crate) fn add_preflight(&mut self, result: &Result<Trials>) {
-        let mut trials = match result {
-            Ok(trials) => trials.clone(),
+    pub(crate) fn add_preflight(&mut self, result: &Result<Preflights>) {
+        let mut preflights = match result {
+            Ok(preflights) => preflights.clone(),
             Err(error) => return self.add(ProblemKind::PreflightMissing, format!("the preflight checks have no result: {error}")),
         };
         // An index that does not follow has been reported with its cause.
-        trials.failed.retain(|failed| failed.kind.about() != About::Index || !self.not_followed.contains_key(&failed.subject));
-        if let Some(reason) = trials.why_inconclusive(self) {
+        preflights.failed.retain(|failed| failed.kind.about() != About::Index || !self.not_followed.contains_key(&failed.subject));
+        if let Some(reason) = preflights.why_inconclusive(self) {
             self.add(ProblemKind::PreflightMissing, reason);
         }
-        for reason in trials.sentences() {
+        for reason in preflights.sentences() {
             self.add(ProblemKind::PreflightFailed, reason);
         }
-        self.trials = Some(trials);
+        self.preflights = Some(preflights);
     }
 }
 
@@ -111,24 +111,24 @@ mod tests {
     #[test]
     fn a_result_is_inconclusive_if_it_is_old_outdated_or_incomplete() {
         let (reached, error) = (Findings { is_reachable: true, ..Findings::default() }, || Some("why".to_owned()));
-        assert_eq!(Trials { age: AGE_MAX, ..Trials::default() }.why_inconclusive(&reached), None);
-        for trials in [
-            Trials { age: AGE_MAX * 2, ..Trials::default() },
-            Trials { is_outdated: true, ..Trials::default() },
-            Trials { own_error: error(), ..Trials::default() },
-            Trials { leader_error: error(), ..Trials::default() },
+        assert_eq!(Preflights { age: AGE_MAX, ..Preflights::default() }.why_inconclusive(&reached), None);
+        for preflights in [
+            Preflights { age: AGE_MAX * 2, ..Preflights::default() },
+            Preflights { is_outdated: true, ..Preflights::default() },
+            Preflights { own_error: error(), ..Preflights::default() },
+            Preflights { leader_error: error(), ..Preflights::default() },
         ] {
-            assert!(trials.why_inconclusive(&reached).is_some(), "{trials:?}");
+            assert!(preflights.why_inconclusive(&reached).is_some(), "{preflights:?}");
         }
     }
 
     #[test]
     fn a_limited_user_sees_only_the_failures_of_its_indices() {
-        let failed = |kind, subject: &str| FailedTrial { kind, subject: subject.into(), reason: "why".into() };
+        let failed = |kind, subject: &str| FailedPreflight { kind, subject: subject.into(), reason: "why".into() };
         let failed = vec![failed(Kind::Copies, "mine"), failed(Kind::Copies, "other"), failed(Kind::Channel, "mine")];
-        let mut trials = Trials { failed, ..Trials::default() };
-        trials.withhold(&|index| index == "mine");
+        let mut preflights = Preflights { failed, ..Preflights::default() };
+        preflights.withhold(&|index| index == "mine");
         let copies = "indices have too few copies for a write: [mine] why; an administrator sees why";
-        assert_eq!(trials.sentences(), [copies, "notification channels may not be called: an administrator sees why"]);
+        assert_eq!(preflights.sentences(), [copies, "notification channels may not be called: an administrator sees why"]);
     }
 }

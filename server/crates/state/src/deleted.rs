@@ -160,7 +160,7 @@ impl ClusterState {
         nodes
     }
 
-    /// The rule below feature level 13, which asks no decider. It ends rehearsals while commands are applied, so it cannot change.
+    /// The rule below feature level 13, which asks no decider. It ends drills while commands are applied, so it cannot change.
     fn nodes_in_need_of_room_by_watermarks(&self) -> BTreeSet<&NodeId> {
         let could_take_copy = |node: &NodeId| {
             let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);

@@ -86,10 +86,11 @@ pub enum IndexOrigin {
         /// Its UUID.
         uuid: IndexUuid,
     },
-    /// The primaries are linked to those of a follower, for a rehearsal. Becomes [`Self::Empty`] once all have started.
+    /// The primaries are linked to those of a follower, for a drill. Becomes [`Self::Empty`] once all have started.
     Branch {
-        /// The id of the rehearsal.
-        rehearsal: String,
+        /// The id of the drill.
+        #[serde(rename = "rehearsal")]
+        drill: String,
         /// The UUID of the follower.
         uuid: IndexUuid,
         /// For each shard, the node that has pinned its commit, and the last operation that it gets.

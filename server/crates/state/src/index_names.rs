@@ -1,6 +1,6 @@
 //! Resolves index expressions (names, aliases, data streams, wildcards and exclusions) to concrete indices.
 
-use crate::rehearsals::is_under;
+use crate::drills::is_under;
 use crate::{ClusterState, IndexMetadata, IndexState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -98,7 +98,7 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
             wildcard_seen = true;
             let is_meant =
                 |index: &IndexMetadata| is_matched(index, part, options) || options.expands(index.state) && by_stream(index, part);
-            // The wildcards of an application must not find the documents of its rehearsal.
+            // The wildcards of an application must not find the documents of its drill.
             let is_in_reach = |index: &IndexMetadata| index.branch_prefix().is_none_or(|prefix| is_under(prefix, part));
             let mut matched = state
                 .indices

@@ -52,7 +52,7 @@ pub mod preflight;
 pub mod promotions;
 pub mod push;
 pub mod recovery_order;
-pub mod rehearsals;
+pub mod drills;
 mod replication;
 pub mod resolve;
 pub mod retired;
@@ -179,9 +179,10 @@ pub struct ClusterState {
     /// The last readiness for each leader by its alias, and for each group by the name of its rule.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_readiness: BTreeMap<String, Arc<last_readiness::LastReadiness>>,
-    /// Rehearsals, their reports and their schedules.
+    /// Drills, their reports and their schedules.
     #[serde(default, skip_serializing_if = "rehearsals::Rehearsals::is_empty")]
-    pub rehearsals: Arc<rehearsals::Rehearsals>,
+    #[serde(rename = "rehearsals")]
+    pub drills: Arc<drills::Drills>,
     /// The pushes to other clusters, by index.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pushes: BTreeMap<IndexUuid, Arc<push::Push>>,

@@ -246,7 +246,7 @@ impl Scope {
     pub fn covers(&self, state: &ClusterState, name: &str) -> bool {
         match (self, state.indices.get(name)) {
             (Scope::Group(definition), Some(index)) => definition.group.covers(index),
-            (Scope::Group(definition), None) => definition.group.covers_name(name) && !state.is_rehearsal_name(name),
+            (Scope::Group(definition), None) => definition.group.covers_name(name) && !state.is_drill_name(name),
             (Scope::Indices(indices), _) => indices.pairs.iter().any(|pair| pair.here == name),
         }
     }

@@ -1,9 +1,9 @@
-//! The kinds of preflight check, which the REST API calls trials. They travel between nodes and clusters, so their names on the wire must not change.
+//! The kinds of preflight check, which the REST API calls preflight checks. They travel between nodes and clusters, so their names on the wire must not change.
 
 use crate::DiscoveryNode;
 use serde::{Deserialize, Serialize};
 
-/// The nodes that run a trial.
+/// The nodes that run a preflight check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Nodes {
     /// The node that coordinates, because the cluster state decides alone.
@@ -28,7 +28,7 @@ impl Nodes {
     }
 }
 
-/// What a trial tells of a cluster, and so which permission its outcome needs.
+/// What a preflight check tells of a cluster, and so which permission its outcome needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum About {
     /// Whether the cluster takes writes.
@@ -44,7 +44,7 @@ pub enum About {
 /// Makes a variant of [`Kind`] of each row.
 macro_rules! kinds {
     ($($kind:ident: $name:tt, $nodes:ident, $about:ident, $failure:literal;)*) => {
-        /// A kind of trial.
+        /// A kind of preflight check.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         pub enum Kind {
             $(#[doc = $failure] #[serde(rename = $name)] $kind,)*
@@ -103,7 +103,7 @@ kinds! {
 
 impl Kind {
     /// Whether it often fails in a healthy cluster, so that a failure means nothing without the leader's outcome. Many pipelines need a
-    /// field that the trial's document lacks, and a legacy template may rest on another.
+    /// field that the preflight check's document lacks, and a legacy template may rest on another.
     pub fn needs_comparison(self) -> bool {
         matches!(self, Kind::IndexBlock | Kind::SetAside | Kind::Write | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
     }

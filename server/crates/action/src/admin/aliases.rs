@@ -213,8 +213,8 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String], vie
     let mut found = resolve::indices(&state, &indices, Purpose::Metadata)?;
     // A request without indices reaches a branch through the prefix of an alias.
     if indices.names.iter().all(|name| name == "_all" || name == "*") {
-        let rehearsals = names.iter().filter_map(|name| state.rehearsal_over(name));
-        found.extend(rehearsals.flat_map(|rehearsal| state.branch_of(rehearsal)).cloned());
+        let drills = names.iter().filter_map(|name| state.drill_over(name));
+        found.extend(drills.flat_map(|drill| state.branch_of(drill)).cloned());
     }
     for index in &found {
         let index = view.of(&state, index);

@@ -49,7 +49,7 @@ pub(super) fn writes(
     Ok(writes)
 }
 
-/// Keeps a script from sending documents into or out of the branch of a rehearsal.
+/// Keeps a script from sending documents into or out of the branch of a drill.
 pub(super) fn confine(state: &ClusterState, request: &ByScrollRequest, writes: &mut [Option<DocumentWrite>]) -> Result<()> {
     let Operation::Reindex(to) = &request.operation else {
         // These writes name the indices behind an alias, which need not have its prefix.

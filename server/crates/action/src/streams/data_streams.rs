@@ -105,7 +105,7 @@ pub(crate) fn matching(state: &ClusterState, names: &[String]) -> Streams {
         })
     };
     let is_in_reach = |stream: &str| {
-        state.rehearsal_over(stream).is_none_or(|rehearsal| names.iter().any(|name| name.starts_with(&rehearsal.terms.prefix)))
+        state.drill_over(stream).is_none_or(|drill| names.iter().any(|name| name.starts_with(&drill.terms.prefix)))
     };
     state
         .data_streams

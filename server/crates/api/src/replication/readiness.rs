@@ -59,26 +59,30 @@ pub struct FindingsJson {
     #[serde(deserialize_with = "Option::deserialize")]
     pub definitions: Nullable<Named<DifferencesJson>>,
     /// Absent if the trials have no result yet, and for a leader without followers outside groups.
-    pub trials: Option<TrialsJson>,
+    #[serde(rename = "trials")]
+    pub preflights: Option<PreflightsJson>,
 }
 
 /// The last result of the trials.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct TrialsJson {
+#[schemars(rename = "TrialsJson")]
+pub struct PreflightsJson {
     pub tried_at: String,
     pub age_seconds: f64,
     pub count: usize,
     /// Whether the leader has run all that it had to.
     pub compared: bool,
     /// The first 100 that fail here and not on the leader.
-    pub failed: Vec<FailedTrialJson>,
+    pub failed: Vec<FailedPreflightJson>,
 }
 
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct FailedTrialJson {
-    pub trial: String,
+#[schemars(rename = "FailedTrialJson")]
+pub struct FailedPreflightJson {
+    #[serde(rename = "trial")]
+    pub preflight: String,
     pub subject: String,
     pub reason: String,
 }

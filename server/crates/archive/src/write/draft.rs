@@ -174,7 +174,7 @@ impl<'a> Draft<'a> {
         }
         let (state, before) = (&self.view.state, self.before);
         let mut catalogue = Catalogue {
-            streams: state.data_streams.iter().filter(|(name, _)| state.rehearsal_over(name).is_none()).map(cloned).collect(),
+            streams: state.data_streams.iter().filter(|(name, _)| state.drill_over(name).is_none()).map(cloned).collect(),
             managed: state
                 .lifecycle
                 .managed

@@ -9,7 +9,7 @@ pub(crate) use status::add_headline;
 use crate::api::Api;
 use crate::output::Output;
 use crate::plan::Consent;
-use crate::replication::{Lost, PairRejoin, Rehearse, Undelete};
+use crate::replication::{Lost, PairRejoin, Drill, Undelete};
 use crate::target::Target;
 use crate::words::parse_time;
 use operation::Operator;
@@ -59,7 +59,7 @@ enum Verb {
     Undelete(Undelete),
     /// Opens a writable branch of the standby's data for a test application; run it at the standby
     #[command(subcommand)]
-    Drill(Rehearse),
+    Drill(Drill),
     /// Lets a leader that has lost its standby, or also its witness, take writes again
     LeadAlone(alone::LeadAlone),
     /// Suspends automatic failover for a time; replication and fencing go on

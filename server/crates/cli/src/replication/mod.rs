@@ -13,7 +13,7 @@ pub(crate) mod overview;
 mod promote;
 mod promotions;
 mod readiness;
-mod rehearse;
+mod drill;
 mod retired;
 mod side;
 mod start;
@@ -24,7 +24,7 @@ mod watch;
 
 pub(crate) use lost::Lost;
 pub(crate) use readiness::readiness_lines;
-pub(crate) use rehearse::Rehearse;
+pub(crate) use drill::Drill;
 pub(crate) use switch::PairRejoin;
 pub(crate) use tandem_api::overview::{Follower, Group, Overview};
 pub(crate) use undelete::Undelete;

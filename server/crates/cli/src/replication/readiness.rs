@@ -76,7 +76,7 @@ fn add_findings(page: &mut Page, subject: &ReadinessSubject<'_>) {
     let findings = subject.findings;
     let name = subject.group_name().unwrap_or(&findings.leader_alias);
     findings.problems.iter().for_each(|problem| page.toned(Tone::Warning, &format!("{name}: {}", problem.reason)));
-    if findings.reachable && findings.trials.as_ref().is_some_and(|trials| !trials.compared) {
+    if findings.reachable && findings.preflights.as_ref().is_some_and(|preflights| !preflights.compared) {
         page.line(&format!("{name}: the leader has not run the preflight checks, so not everything was compared"));
     }
     if let Some(known) = subject.describe_last_known() {

@@ -26,7 +26,7 @@ use tokio::sync::{mpsc, oneshot};
 /// How many changes may wait; more are refused with 429.
 pub(super) const QUEUE_MAX: usize = 10_000;
 /// A client's change of this size is [rehearsed](rehearse).
-const REHEARSED_BYTES_MIN: usize = 64 << 10;
+const DRY_RUN_BYTES_MIN: usize = 64 << 10;
 /// The maximum number of changes in one log entry.
 const BATCH_MAX: usize = 256;
 /// The timeout for forwarding a batch to the cluster manager, after which the batch is resent.
@@ -63,7 +63,7 @@ fn is_written_by_client(command: &Command) -> bool {
 /// Applies a large command to a copy of the state. Once it is committed, every node must apply it whatever that costs, and again after a
 /// restart. So that of a client must fit the budget of its request, and one that the cluster manager sees only in chunks must not panic.
 async fn rehearse(command: Command, bytes: usize, state: Arc<ClusterState>) -> Result<Command> {
-    let is_budgeted = bytes >= REHEARSED_BYTES_MIN && budget::limits().is_some() && is_written_by_client(&command);
+    let is_budgeted = bytes >= DRY_RUN_BYTES_MIN && budget::limits().is_some() && is_written_by_client(&command);
     if !is_budgeted && bytes <= CHUNK_BYTES {
         return Ok(command);
     }

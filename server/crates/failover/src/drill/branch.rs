@@ -10,9 +10,9 @@ use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settin
 use tandem_indices::ShardKey;
 use tandem_state::alter::is_staged;
 use tandem_state::command::CreateIndex;
-use tandem_state::command::rehearsals::Branch;
+use tandem_state::command::drills::Branch;
 use tandem_state::groups::{ConsistentPoint, Group, IndexPosition};
-use tandem_state::rehearsals::{Contents, Rehearsal, prefixed};
+use tandem_state::drills::{Contents, Drill, prefixed};
 use tandem_state::standby::holds_saved_objects;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, index_names};
 
@@ -43,12 +43,12 @@ pub(super) fn sources<'a>(state: &'a ClusterState, group: &Group) -> Vec<(&'a In
 /// left out.
 pub(super) fn plan(
     state: &ClusterState,
-    rehearsal: &Rehearsal,
+    drill: &Drill,
     pinned: &Pinned,
     point: &ConsistentPoint,
     is_patient: bool,
 ) -> Result<Branch> {
-    let group = state.followed_group(&rehearsal.group)?;
+    let group = state.followed_group(&drill.group)?;
     let wait = |index: &str, why: &str| Error::ShardNotReady { reason: format!("[{index}] {why}") };
     if let Some(replacement) = group.replacements.values().next() {
         return Err(wait(&replacement.index, "replaces another index, and is being copied"));
@@ -75,7 +75,7 @@ pub(super) fn plan(
             shards.push((node.clone(), *seq_no));
         }
         contents.shards += shards.len();
-        indices.push(describe(rehearsal, index, position, shards)?);
+        indices.push(describe(drill, index, position, shards)?);
         taken.insert(&entry.leader_uuid);
     }
 
@@ -94,7 +94,7 @@ pub(super) fn plan(
     if indices.is_empty() {
         return Err(Error::ShardNotReady { reason: format!("{} has no index to branch", named_group(&group.name)) });
     }
-    Ok(Branch { id: rehearsal.id.clone(), indices, highest_op_term: PrimaryTerm(0), contents })
+    Ok(Branch { id: drill.id.clone(), indices, highest_op_term: PrimaryTerm(0), contents })
 }
 
 /// Returns why a branch lacks a leader index, unless waiting may help.
@@ -106,8 +106,8 @@ fn why_missing(state: &ClusterState, group: &Group, name: &str, leader: &IndexUu
     }
 }
 
-fn describe(rehearsal: &Rehearsal, source: &IndexMetadata, position: &IndexPosition, shards: Vec<(NodeId, SeqNo)>) -> Result<CreateIndex> {
-    let prefix = &rehearsal.terms.prefix;
+fn describe(drill: &Drill, source: &IndexMetadata, position: &IndexPosition, shards: Vec<(NodeId, SeqNo)>) -> Result<CreateIndex> {
+    let prefix = &drill.terms.prefix;
     let name = prefixed(prefix, &source.name);
     let uuid = IndexUuid::random();
     index_names::validate(&name)?;
@@ -127,6 +127,6 @@ fn describe(rehearsal: &Rehearsal, source: &IndexMetadata, position: &IndexPosit
         aliases.insert(alias, AliasMetadata { is_write_index, writes_when_promoted: false, ..metadata.clone() });
     }
 
-    let origin = IndexOrigin::Branch { rehearsal: rehearsal.id.clone(), uuid: source.uuid.clone(), shards };
+    let origin = IndexOrigin::Branch { drill: drill.id.clone(), uuid: source.uuid.clone(), shards };
     Ok(create_index::new_index(name, uuid, settings, Default::default(), aliases, origin))
 }

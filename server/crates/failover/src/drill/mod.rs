@@ -1,4 +1,4 @@
-//! DR drills (rehearsals): a writable branch of a followed group, which ends with a report.
+//! DR drills (drills): a writable branch of a followed group, which ends with a report.
 //!
 //! A request or a schedule commits the record, and the workflow in `steps` does the rest: `point` chooses what the branch holds, `branch`
 //! describes its indices, and `observe` fills the report. The cluster state keeps the branch apart from all real indices.
@@ -25,23 +25,23 @@ use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
-use tandem_state::command::rehearsals::RehearsalCommand;
+use tandem_state::command::drills::DrillCommand;
 use tandem_state::groups::Group;
-use tandem_state::rehearsals::{DEFAULT_PREFIX, Ending, Phase, Rehearsal, Schedule, Terms, is_under};
+use tandem_state::drills::{DEFAULT_PREFIX, Ending, Phase, Drill, Schedule, Terms, is_under};
 
 const ACTION: Action = Action("internal:replication/rehearsal");
 /// The longest time to live. A branch keeps the files that merges of its source would have freed.
 const TTL_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The longest time to open. The followers keep their history meanwhile.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
-/// How long the leader may take to list its names. One that is away does not prevent a rehearsal.
+/// How long the leader may take to list its names. One that is away does not prevent a drill.
 const LIST_LIMIT: Duration = Duration::from_secs(2);
 /// How long a request waits for a commit to reach all nodes.
 const PUBLISH_LIMIT: Duration = Duration::from_secs(15);
 
-/// The body of a request for a rehearsal.
+/// The body of a request for a drill.
 #[derive(Clone, Debug)]
-pub struct RehearsalRequest {
+pub struct DrillRequest {
     /// What the names of the branch begin with.
     pub prefix: String,
     /// How long the branch stays open.
@@ -50,7 +50,7 @@ pub struct RehearsalRequest {
     pub timeout: Duration,
 }
 
-impl Default for RehearsalRequest {
+impl Default for DrillRequest {
     fn default() -> Self {
         Self { prefix: DEFAULT_PREFIX.to_owned(), ttl: Duration::from_secs(3600), timeout: Duration::from_secs(30) }
     }
@@ -58,72 +58,72 @@ impl Default for RehearsalRequest {
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
-    workflow::start(steps::Rehearsing(services.clone()));
+    workflow::start(steps::Drilling(services.clone()));
     schedule::start(services);
 }
 
 /// Opens a branch of a followed group, and waits until all its shards have started.
 ///
 /// # Errors
-/// A permission is missing; the prefix is invalid or in use; the group is being rehearsed; the branch did not open.
+/// A permission is missing; the prefix is invalid or in use; the group is being drilled; the branch did not open.
 #[tandem_common::boxed]
-pub async fn open(services: &CcrServices, context: &Context, group: &str, request: RehearsalRequest) -> Result<Arc<Rehearsal>> {
+pub async fn open(services: &CcrServices, context: &Context, group: &str, request: DrillRequest) -> Result<Arc<Drill>> {
     let id = ids::random_text_id();
     let terms = terms_of(services, context, group, request).await?;
     let waiting = context.within(terms.timeout + PUBLISH_LIMIT);
-    announce(services, context, RehearsalCommand::Begin(id.clone(), group.to_owned(), terms)).await?;
+    announce(services, context, DrillCommand::Begin(id.clone(), group.to_owned(), terms)).await?;
     let has_settled =
-        |state: &ClusterState| state.rehearsals.get(&id).ok().filter(|one| !matches!(one.phase, Phase::Choosing | Phase::Filling)).cloned();
+        |state: &ClusterState| state.drills.get(&id).ok().filter(|one| !matches!(one.phase, Phase::Choosing | Phase::Filling)).cloned();
     match services.cluster.wait_for(&waiting, has_settled).await {
-        Some(rehearsal) if rehearsal.opened_millis.is_some() => Ok(rehearsal),
+        Some(drill) if drill.opened_millis.is_some() => Ok(drill),
         Some(ended) => Err(Error::named("illegal_state_exception", 409, format!("drill [{id}] did not open: {}", ended.detail))),
         None => Err(Error::Timeout { reason: format!("drill [{id}] has neither opened nor failed in time") }),
     }
 }
 
-/// Ends the rehearsal of a group, and returns its report.
+/// Ends the drill of a group, and returns its report.
 ///
 /// # Errors
-/// The group is not being rehearsed; a permission is missing.
+/// The group is not being drilled; a permission is missing.
 #[tandem_common::boxed]
-pub async fn end(services: &CcrServices, context: &Context, group: &str) -> Result<Arc<Rehearsal>> {
+pub async fn end(services: &CcrServices, context: &Context, group: &str) -> Result<Arc<Drill>> {
     let state = services.cluster.read_index(context).await?;
     let none = || Error::ResourceNotFound { reason: format!("{} has no open drill", named_group(group)) };
-    let rehearsal = state.rehearsals.running().find(|one| one.group == group).ok_or_else(none)?;
-    require(services, context, &rehearsal.terms)?;
-    let id = rehearsal.id.clone();
-    let observed = observe::observe(services, rehearsal).await;
+    let drill = state.drills.running().find(|one| one.group == group).ok_or_else(none)?;
+    require(services, context, &drill.terms)?;
+    let id = drill.id.clone();
+    let observed = observe::observe(services, drill).await;
     let ending = Ending::Request;
     let detail = "a request has ended it".to_owned();
-    submit(services, context, RehearsalCommand::End { id: id.clone(), ending, detail, observed }).await?.rehearsals.get(&id).cloned()
+    submit(services, context, DrillCommand::End { id: id.clone(), ending, detail, observed }).await?.drills.get(&id).cloned()
 }
 
-/// Returns the rehearsals that the caller may see, newest first, and the schedules by group.
-pub fn list(services: &CcrServices, context: &Context) -> (Vec<Arc<Rehearsal>>, Vec<(String, Schedule)>) {
+/// Returns the drills that the caller may see, newest first, and the schedules by group.
+pub fn list(services: &CcrServices, context: &Context) -> (Vec<Arc<Drill>>, Vec<(String, Schedule)>) {
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
-    let rehearsals = state.rehearsals.all.iter().rev().filter(|one| is_shown(&one.terms.pattern)).cloned().collect();
-    let schedules = state.rehearsals.schedules.iter().filter(|(_, schedule)| is_shown(&schedule.terms.pattern));
-    (rehearsals, schedules.map(|(group, schedule)| (group.clone(), schedule.clone())).collect())
+    let drills = state.drills.all.iter().rev().filter(|one| is_shown(&one.terms.pattern)).cloned().collect();
+    let schedules = state.drills.schedules.iter().filter(|(_, schedule)| is_shown(&schedule.terms.pattern));
+    (drills, schedules.map(|(group, schedule)| (group.clone(), schedule.clone())).collect())
 }
 
-/// Returns one rehearsal.
+/// Returns one drill.
 ///
 /// # Errors
 /// The id is unknown; a permission is missing.
-pub fn get(services: &CcrServices, context: &Context, id: &str) -> Result<Arc<Rehearsal>> {
-    let rehearsal = Arc::clone(services.cluster.state().rehearsals.get(id)?);
-    require(services, context, &rehearsal.terms).map(|()| rehearsal)
+pub fn get(services: &CcrServices, context: &Context, id: &str) -> Result<Arc<Drill>> {
+    let drill = Arc::clone(services.cluster.state().drills.get(id)?);
+    require(services, context, &drill.terms).map(|()| drill)
 }
 
 /// Deletes a report.
 ///
 /// # Errors
-/// As [`get`]; the rehearsal has not ended.
+/// As [`get`]; the drill has not ended.
 #[tandem_common::boxed]
 pub async fn forget(services: &CcrServices, context: &Context, id: &str) -> Result<()> {
     get(services, context, id)?;
-    announce(services, context, RehearsalCommand::Forget(id.to_owned())).await
+    announce(services, context, DrillCommand::Forget(id.to_owned())).await
 }
 
 /// Requires the permission of the request on the pattern of the group.
@@ -133,8 +133,8 @@ fn require(services: &CcrServices, context: &Context, terms: &Terms) -> Result<(
 
 /// Checks a request against the permissions of its user and the names of the leader. The command checks the rest.
 #[tandem_common::boxed]
-async fn terms_of(services: &CcrServices, context: &Context, name: &str, request: RehearsalRequest) -> Result<Terms> {
-    let RehearsalRequest { prefix, ttl, timeout } = request;
+async fn terms_of(services: &CcrServices, context: &Context, name: &str, request: DrillRequest) -> Result<Terms> {
+    let DrillRequest { prefix, ttl, timeout } = request;
     if ttl.is_zero() || ttl > TTL_MAX || timeout.is_zero() || timeout > TIMEOUT_MAX {
         return Err(Error::illegal_argument("[ttl] must be above 0 and at most 30d, and [timeout] above 0 and at most 10m"));
     }
@@ -164,12 +164,12 @@ async fn leader_uses(services: &CcrServices, group: &Group, prefix: &str) -> boo
     clock::timeout(LIST_LIMIT, listing).await.and_then(Result::ok).is_some_and(|all| all.iter().any(|index| is_under(prefix, &index.name)))
 }
 
-async fn submit(services: &CcrServices, context: &Context, command: RehearsalCommand) -> Result<Arc<ClusterState>> {
-    services.cluster.submit(context, Command::Rehearsal(Box::new(command))).await
+async fn submit(services: &CcrServices, context: &Context, command: DrillCommand) -> Result<Arc<ClusterState>> {
+    services.cluster.submit(context, Command::Drill(Box::new(command))).await
 }
 
 /// As [`submit`], but waits for all nodes. One that did not know a prefix would forward its writes to the leader.
-async fn announce(services: &CcrServices, context: &Context, command: RehearsalCommand) -> Result<()> {
-    publish(services, &context.within(PUBLISH_LIMIT), Command::Rehearsal(Box::new(command))).await?;
+async fn announce(services: &CcrServices, context: &Context, command: DrillCommand) -> Result<()> {
+    publish(services, &context.within(PUBLISH_LIMIT), Command::Drill(Box::new(command))).await?;
     Ok(())
 }

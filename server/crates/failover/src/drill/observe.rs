@@ -1,33 +1,33 @@
 //! Gathers the report of an open branch: what the loss of the leader would cost, and which requests the branch has had.
 
 use super::ACTION;
-use crate::observe::readiness::trials::Trials;
+use crate::observe::readiness::preflights::Preflights;
 use crate::observe::readiness::{self, LAG_MAX};
 use std::time::Duration;
 use tandem_action::monitor::stats::{self, IndexStats};
 use tandem_common::env::clock;
 use tandem_common::{Context, wording};
 use tandem_following::CcrServices;
-use tandem_state::rehearsals::{Activity, Assessment, Observed, Phase, Rehearsal, TrialResult};
+use tandem_state::drills::{Activity, Assessment, Observed, Phase, Drill, PreflightResult};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// How long the readiness may take. Without it, the report says that it is not known.
 const READINESS_LIMIT: Duration = Duration::from_secs(15);
 
-/// Returns what the record of a rehearsal has, brought up to date. The readiness is taken once.
+/// Returns what the record of a drill has, brought up to date. The readiness is taken once.
 #[tandem_common::boxed]
-pub(super) async fn observe(services: &CcrServices, rehearsal: &Rehearsal) -> Observed {
-    let mut observed = rehearsal.observed.clone();
+pub(super) async fn observe(services: &CcrServices, drill: &Drill) -> Observed {
+    let mut observed = drill.observed.clone();
     let context = Context::background(ACTION);
-    if rehearsal.phase != Phase::Open {
+    if drill.phase != Phase::Open {
         return observed;
     }
 
-    if observed.assessment.is_none() && services.cluster.state().followed_group(&rehearsal.group).is_ok() {
-        observed.assessment = clock::timeout(READINESS_LIMIT, assess(services, &context, &rehearsal.group)).await.flatten();
+    if observed.assessment.is_none() && services.cluster.state().followed_group(&drill.group).is_ok() {
+        observed.assessment = clock::timeout(READINESS_LIMIT, assess(services, &context, &drill.group)).await.flatten();
     }
 
-    let names: Vec<String> = services.cluster.state().branch_of(rehearsal).map(|index| index.name.clone()).collect();
+    let names: Vec<String> = services.cluster.state().branch_of(drill).map(|index| index.name.clone()).collect();
     // No names would stand for all indices.
     if !names.is_empty() {
         let names = IndexNames { names, options: IndicesOptions { ignore_unavailable: true, ..IndicesOptions::default() } };
@@ -52,7 +52,7 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
         synchronous: group.synchronous.clone(),
         takes_over: group.takeover.would_happen,
         problems: Vec::new(),
-        trials: findings.trials.as_ref().map(trial_result),
+        preflights: findings.preflights.as_ref().map(preflight_result),
     };
     // What the leader has outside the group would be lost as well.
     let others = leader.findings.problems.iter().filter(|problem| !findings.problems.contains(problem));
@@ -64,10 +64,10 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
     Some(assessment)
 }
 
-fn trial_result(trials: &Trials) -> TrialResult {
+fn preflight_result(preflights: &Preflights) -> PreflightResult {
     let mut result =
-        TrialResult { at_millis: trials.tried_at_millis, count: trials.count, is_compared: trials.is_compared, failed: Vec::new() };
-    trials.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &wording::plain(&failed.reason)));
+        PreflightResult { at_millis: preflights.tried_at_millis, count: preflights.count, is_compared: preflights.is_compared, failed: Vec::new() };
+    preflights.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &wording::plain(&failed.reason)));
     result
 }
 

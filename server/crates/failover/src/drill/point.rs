@@ -14,9 +14,9 @@ use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, NodeId, PrimaryTerm, Result, SeqNo, join_all};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
-use tandem_state::command::rehearsals::Branch;
+use tandem_state::command::drills::Branch;
 use tandem_state::groups::ConsistentPoint;
-use tandem_state::rehearsals::Rehearsal;
+use tandem_state::drills::Drill;
 use tandem_state::{ClusterState, IndexOrigin};
 
 /// The timeout for asking the leader for a consistent point.
@@ -26,19 +26,19 @@ const NEWCOMER_WAIT: Duration = Duration::from_secs(5);
 
 /// Returns the command that creates the branch. Whatever it has to wait for is an error, and the next attempt begins anew.
 #[tandem_common::boxed]
-pub(super) async fn choose(services: &CcrServices, context: &Context, rehearsal: &Rehearsal, waited: Duration) -> Result<Branch> {
+pub(super) async fn choose(services: &CcrServices, context: &Context, drill: &Drill, waited: Duration) -> Result<Branch> {
     let state = services.cluster.state();
-    let pinned = pin(services, context, &state, rehearsal).await?;
-    let point = current(services, &rehearsal.group).await?;
-    let mut branch = branch::plan(&services.cluster.state(), rehearsal, &pinned, &point, waited < NEWCOMER_WAIT)?;
+    let pinned = pin(services, context, &state, drill).await?;
+    let point = current(services, &drill.group).await?;
+    let mut branch = branch::plan(&services.cluster.state(), drill, &pinned, &point, waited < NEWCOMER_WAIT)?;
     branch.highest_op_term = reach(services, context, &branch).await?;
     Ok(branch)
 }
 
 #[tandem_common::boxed]
-async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, rehearsal: &Rehearsal) -> Result<Pinned> {
+async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, drill: &Drill) -> Result<Pinned> {
     let mut by_node: BTreeMap<NodeId, Vec<ShardKey>> = BTreeMap::new();
-    for (index, _) in branch::sources(state, state.followed_group(&rehearsal.group)?) {
+    for (index, _) in branch::sources(state, state.followed_group(&drill.group)?) {
         for number in 0..index.number_of_shards() {
             let inactive = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
             let node = state.primary_node(&index.uuid, number).ok_or_else(inactive)?;
@@ -52,7 +52,7 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, re
             services,
             context,
             node,
-            PinCommits { rehearsal: rehearsal.id.clone(), shards: shards.clone() },
+            PinCommits { drill: drill.id.clone(), shards: shards.clone() },
             context.remaining(),
         ));
     }
@@ -99,7 +99,7 @@ async fn reach(services: &CcrServices, context: &Context, branch: &Branch) -> Re
     let limit = context.remaining() * 3 / 4;
     let mut asked = Vec::new();
     for (node, shards) in by_node {
-        asked.push(ask(services, context, node, ReachPoint { rehearsal: branch.id.clone(), shards, limit }, context.remaining()));
+        asked.push(ask(services, context, node, ReachPoint { drill: branch.id.clone(), shards, limit }, context.remaining()));
     }
     let op_terms: Result<Vec<PrimaryTerm>> = join_all(asked).await.into_iter().collect();
     Ok(op_terms?.into_iter().max().unwrap_or(PrimaryTerm(0)))

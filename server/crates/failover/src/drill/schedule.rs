@@ -1,6 +1,6 @@
 //! Scheduled DR drills. A drill whose time was missed runs once, late.
 
-use super::{ACTION, RehearsalRequest, announce, require, submit, terms_of};
+use super::{ACTION, DrillRequest, announce, require, submit, terms_of};
 use serde_json::Value;
 use std::time::Duration;
 use tandem_action::snapshots::policies;
@@ -8,8 +8,8 @@ use tandem_common::env::clock;
 use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result, ids, log};
 use tandem_following::CcrServices;
-use tandem_state::command::rehearsals::RehearsalCommand;
-use tandem_state::rehearsals::Schedule;
+use tandem_state::command::drills::DrillCommand;
+use tandem_state::drills::Schedule;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -18,7 +18,7 @@ pub(super) fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("rehearsal-schedules", async move {
         let mut states = owned.cluster.watch();
-        while states.wait_for(|state| !state.rehearsals.schedules.is_empty()).await.is_ok() {
+        while states.wait_for(|state| !state.drills.schedules.is_empty()).await.is_ok() {
             for command in due(&owned) {
                 if let Err(error) = submit(&owned, &Context::background(ACTION), command).await {
                     log::debug!(%error, "a scheduled drill begins later");
@@ -29,11 +29,11 @@ pub(super) fn start(services: &CcrServices) {
     });
 }
 
-fn due(services: &CcrServices) -> Vec<RehearsalCommand> {
+fn due(services: &CcrServices) -> Vec<DrillCommand> {
     let state = services.cluster.state();
     let now_millis = clock::wall_millis();
-    let due = state.rehearsals.schedules.iter().filter(|(_, schedule)| schedule.next_millis <= now_millis && services.cluster.is_manager());
-    let command = |(group, schedule): (&String, &Schedule)| RehearsalCommand::Due {
+    let due = state.drills.schedules.iter().filter(|(_, schedule)| schedule.next_millis <= now_millis && services.cluster.is_manager());
+    let command = |(group, schedule): (&String, &Schedule)| DrillCommand::Due {
         group: group.clone(),
         id: ids::random_text_id(),
         due_millis: schedule.next_millis,
@@ -49,21 +49,21 @@ fn next(definition: &Value, after_millis: i64) -> Result<i64> {
 /// Puts the schedule of a group. `definition` is as in a snapshot policy.
 ///
 /// # Errors
-/// The schedule is invalid, or a rehearsal would be refused now.
+/// The schedule is invalid, or a drill would be refused now.
 #[tandem_common::boxed]
 pub async fn put_schedule(
     services: &CcrServices,
     context: &Context,
     group: &str,
     definition: Value,
-    request: RehearsalRequest,
+    request: DrillRequest,
 ) -> Result<()> {
     let terms = terms_of(services, context, group, request).await?;
     let schedule = Schedule { next_millis: next(&definition, clock::wall_millis())?, definition, terms };
-    announce(services, context, RehearsalCommand::Schedule(group.to_owned(), Some(schedule))).await
+    announce(services, context, DrillCommand::Schedule(group.to_owned(), Some(schedule))).await
 }
 
-/// Deletes the schedule of a group. A rehearsal that it has begun goes on.
+/// Deletes the schedule of a group. A drill that it has begun goes on.
 ///
 /// # Errors
 /// There is none; a permission is missing.
@@ -71,6 +71,6 @@ pub async fn put_schedule(
 pub async fn delete_schedule(services: &CcrServices, context: &Context, group: &str) -> Result<()> {
     let state = services.cluster.state();
     let none = || Error::ResourceNotFound { reason: format!("{} has no schedule of drills", named_group(group)) };
-    require(services, context, &state.rehearsals.schedules.get(group).ok_or_else(none)?.terms)?;
-    announce(services, context, RehearsalCommand::Schedule(group.to_owned(), None)).await
+    require(services, context, &state.drills.schedules.get(group).ok_or_else(none)?.terms)?;
+    announce(services, context, DrillCommand::Schedule(group.to_owned(), None)).await
 }

@@ -73,6 +73,6 @@ fn would_have(state: &ClusterState, group: &Group, name: &str) -> bool {
     if group.is_followed() {
         group_for_new(state, name).is_some_and(|found| found.name == group.name) || is_left_out(state, group, name)
     } else {
-        group.covers_name(name) && !state.is_rehearsal_name(name)
+        group.covers_name(name) && !state.is_drill_name(name)
     }
 }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::monitor::copy_stats::ForkStats;
-use tandem_action::trials::{Failing, Trial};
+use tandem_action::preflights::{Failing, Preflight};
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
 use tandem_common::security::User;
@@ -95,9 +95,9 @@ calls! {
     /// The same for the templates without their filters that name nodes.
     GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
     /// The preflight checks of its settings and connections, for the standby with this `leader_cluster_role`.
-    GetNeeds(role: String) -> BTreeSet<Trial>, "Needs";
+    GetNeeds(role: String) -> BTreeSet<Preflight>, "Needs";
     /// The outcomes of preflight checks, as far as that role may see them.
-    RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
+    RunPreflights(role: String, preflights: Vec<Preflight>) -> Vec<Option<Failing>>, "RunTrials";
     /// The readiness of the follower of a group, for its leader.
     GetReadiness(group: String) -> Verdict, "Readiness";
     /// Its half of the status of the pair; `None` if it is in no such pair with the caller.

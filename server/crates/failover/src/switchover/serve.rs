@@ -4,7 +4,7 @@ use super::{change, full_disk, handover, rebuilt, switch};
 use crate::admin::prerequisites;
 use crate::election::replaced_leader;
 use crate::group::{force_merge, standby, synchronous};
-use crate::observe::readiness::{self, trials};
+use crate::observe::readiness::{self, preflights};
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::peers::pair::PairCall;
 use crate::peers::split_brain;
@@ -91,9 +91,9 @@ async fn answer(
         }
         Call::GetNeeds(role) => {
             let group = standby_group(services, context, state, caller, &role)?;
-            calls::GetNeeds::reply(&trials::needs_of_standby(services, context, state, group).await?)
+            calls::GetNeeds::reply(&preflights::needs_of_standby(services, context, state, group).await?)
         }
-        Call::RunTrials(role, asked) => calls::RunTrials::reply(&trials::run_for_follower(services, context, state, &role, &asked).await?),
+        Call::RunPreflights(role, asked) => calls::RunPreflights::reply(&preflights::run_for_follower(services, context, state, &role, &asked).await?),
         Call::GetReadiness(group) => calls::GetReadiness::reply(&readiness::answer_leader(services, caller, &group).await?),
         Call::GetSiteReport(group, purpose) => {
             calls::GetSiteReport::reply(&crate::observe::pair_status::answer_peer(services, caller, &group, purpose).await?)

@@ -19,7 +19,7 @@ pub fn start(services: &CcrServices) {
     switchover::start(services);
     delay::start(services);
     readiness::start(services);
-    readiness::trials::start(services);
+    readiness::preflights::start(services);
     deleted::start(services);
     readiness::start_keeping(services);
     pair_status::start(services);

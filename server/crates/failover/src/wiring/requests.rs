@@ -13,7 +13,7 @@ pub const ALL: &[&[Handler<CcrServices>]] = &[
     activity::HANDLERS,
     group::requests::HANDLERS,
     election::requests::HANDLERS,
-    readiness::trials::HANDLERS,
+    readiness::preflights::HANDLERS,
     drill::requests::HANDLERS,
     replaced_leader::HANDLERS,
     node_condition::HANDLERS,

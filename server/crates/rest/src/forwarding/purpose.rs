@@ -110,7 +110,7 @@ pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
         let is_own = app.services.cluster.state().nodes.contains_key(&task.node);
         return (!is_own).then_some(Purpose { kind: Kind::Context, indices: None });
     }
-    if is_of_rehearsal(&app.services.cluster.state(), call) {
+    if is_of_drill(&app.services.cluster.state(), call) {
         return None;
     }
     if DEFINITIONS.contains(&action) {
@@ -137,19 +137,19 @@ fn reads_local_copy(state: &ClusterState, call: &Call) -> bool {
     is_local(preference)
 }
 
-/// Whether a request names an index, an alias or a definition under the prefix of a rehearsal. It is then that of a test application.
-fn is_of_rehearsal(state: &ClusterState, call: &Call) -> bool {
-    !state.rehearsals.is_empty() && all_names(call).iter().any(|name| state.rehearsed_prefix(name).is_some())
+/// Whether a request names an index, an alias or a definition under the prefix of a drill. It is then that of a test application.
+fn is_of_drill(state: &ClusterState, call: &Call) -> bool {
+    !state.drills.is_empty() && all_names(call).iter().any(|name| state.drilled_prefix(name).is_some())
 }
 
-/// On the leader: refuses a forwarded change under the prefix of a rehearsal that runs here. The caller may not know the prefix yet.
+/// On the leader: refuses a forwarded change under the prefix of a drill that runs here. The caller may not know the prefix yet.
 pub(super) fn refuse_change_of_branch(state: &ClusterState, call: &Call) -> Result<()> {
     let action = call.context.action.0;
     let is_change = DEFINITIONS.contains(&action) || matches!(kind_on_indices(action), Some(Kind::Change | Kind::Deletion));
-    if !is_change || state.rehearsals.is_empty() {
+    if !is_change || state.drills.is_empty() {
         return Ok(());
     }
-    let Some(name) = all_names(call).into_iter().find(|name| state.rehearsal_over(name).is_some()) else { return Ok(()) };
+    let Some(name) = all_names(call).into_iter().find(|name| state.drill_over(name).is_some()) else { return Ok(()) };
     let here = &state.cluster_name;
     Err(Error::illegal_argument(format!("[{name}] is in the branch of a drill in cluster [{here}]; send the request there")))
 }

@@ -44,7 +44,7 @@ pub(crate) fn routes() -> Vec<Route> {
         recovery::promotions::routes(),
         group::readiness::routes(),
         pair::status::routes(),
-        group::rehearsals::routes(),
+        group::drills::routes(),
 
         migration::changes::routes(),
         migration::push::routes(),

@@ -66,7 +66,7 @@ fn is_covered(state: &ClusterState, grants: &Grants, action: &str, parts: &[(Kin
         grants.private_indices(state, action).any(|index| is_matched(index) && is_shown(index))
     };
     let may_match_forbidden_branch =
-        |part: &str| state.rehearsal_over(part).is_some() && state.branches().any(|index| !grants.allows(state, action, &index.name));
+        |part: &str| state.drill_over(part).is_some() && state.branches().any(|index| !grants.allows(state, action, &index.name));
     let mut wildcards = parts.iter().filter(|(kind, _)| *kind == Kind::Wildcard).peekable();
     wildcards.peek().is_none()
         || (wildcards.all(|(_, part)| grants.covers(action, part) && !may_match_private(part) && !may_match_forbidden_branch(part))

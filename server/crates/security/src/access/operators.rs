@@ -3,7 +3,7 @@
 
 use super::{AccessControl, Caller, allows_index, has_spelled_out, is_unlimited, refusal, sees_all};
 use tandem_common::{Context, Result};
-use tandem_state::rehearsals::DEFAULT_PREFIX;
+use tandem_state::drills::DEFAULT_PREFIX;
 
 const OPEN_BRANCH: &str = "cluster:admin/plugins/replication/rehearsal/open";
 const RESTORE: &str = "cluster:admin/plugins/archive/restore";

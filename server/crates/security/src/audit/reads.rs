@@ -4,7 +4,7 @@ use super::event::{Category, Event, texts};
 use serde_json::Map;
 use tandem_common::{Context, Subject, pattern};
 use tandem_state::ClusterState;
-use tandem_state::rehearsals::unprefixed;
+use tandem_state::drills::unprefixed;
 use tandem_state::streams::split_backing_name;
 
 /// Whether the reads of any index are audited.

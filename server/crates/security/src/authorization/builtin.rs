@@ -126,7 +126,7 @@ const ROLES: &[BuiltinRole] = &[
 ];
 
 /// The permission to open, end and schedule drills. Whoever may promote has it too.
-pub const REHEARSE: &str = "indices:admin/plugins/replication/index/rehearse";
+pub const DRILL_ACTION: &str = "indices:admin/plugins/replication/index/rehearse";
 pub(super) const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 
 const DEFAULT_ROLES: &[BuiltinRole] = &[

@@ -1,7 +1,7 @@
 //! One version of the security document, with its action groups expanded and its patterns parsed.
 
 use super::attributes::Attributes;
-use super::builtin::{PROMOTE, REHEARSE, builtin_action_groups, builtin_roles, default_roles};
+use super::builtin::{PROMOTE, DRILL_ACTION, builtin_action_groups, builtin_roles, default_roles};
 use super::grants::{Grant, Grants, Options};
 use super::pattern::{Pattern, Patterns};
 use super::tenants::{self, TenantPermission, Tenants};
@@ -215,7 +215,7 @@ fn compile(document: &SecurityDocument, role: &Role) -> CompiledRole {
 fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
     let mut actions = Patterns::of(actions_of(document, names));
     if actions.matches(PROMOTE) {
-        actions.0.extend(Pattern::parse(REHEARSE).ok());
+        actions.0.extend(Pattern::parse(DRILL_ACTION).ok());
     }
     Arc::new(actions)
 }

@@ -8,7 +8,7 @@ use tandem_common::security::{DlsQuery, Restrictions};
 use tandem_common::settings::catalogue::RULES_OF;
 use tandem_common::{Error, Result, log, pattern};
 use tandem_state::index_names::write_index;
-use tandem_state::rehearsals::{DEFAULT_PREFIX, is_under, unprefixed};
+use tandem_state::drills::{DEFAULT_PREFIX, is_under, unprefixed};
 use tandem_state::security::{CopySource, IndexPermission};
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::streams::split_backing_name;
@@ -145,14 +145,14 @@ impl Grants {
     }
 
     /// Whether the user may give a token a permission on a wildcard. A token is under no document or field rule, and a wildcard under the
-    /// prefix of a rehearsal opens its branch to it. The default prefix always counts, since a standby takes its leader's tokens.
+    /// prefix of a drill opens its branch to it. The default prefix always counts, since a standby takes its leader's tokens.
     pub fn may_pass_on(&self, state: &ClusterState, action: &str, wildcard: &str) -> bool {
         let has_branch = |prefix: &str| {
             let source = unprefixed(prefix, wildcard);
             let is_meant = self.entries.iter().any(|entry| entry.permits(action) && entry.indices.covers_under(prefix, wildcard));
             (is_meant || self.covers(action, &source)) && !self.may_restrict(&source)
         };
-        let prefixes = state.rehearsals.prefixes().chain([DEFAULT_PREFIX]);
+        let prefixes = state.drills.prefixes().chain([DEFAULT_PREFIX]);
         let is_restricted_copy = |index: &Arc<IndexMetadata>| {
             let mut names = index.aliases.keys().chain([&index.name]).map(String::as_str).chain(index.backed_stream());
             index.settings.get(RULES_OF.key).is_some()
@@ -235,7 +235,7 @@ impl Grants {
             return false;
         }
         let is_named = self.entries.iter().any(|entry| entry.names(name) && wanted(entry));
-        if is_named && !self.has_closed_indices(state) && state.rehearsal_over(name).is_none() {
+        if is_named && !self.has_closed_indices(state) && state.drill_over(name).is_none() {
             return true;
         }
         let members: Vec<&Arc<IndexMetadata>> = match state.data_streams.get(name) {

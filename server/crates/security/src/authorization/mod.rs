@@ -19,7 +19,7 @@ mod tenants;
 pub(crate) mod tests;
 mod validate;
 
-pub use builtin::{REHEARSE, builtin_action_groups, builtin_role_mappings, builtin_roles, default_roles, effective_role};
+pub use builtin::{DRILL_ACTION, builtin_action_groups, builtin_role_mappings, builtin_roles, default_roles, effective_role};
 pub(crate) use compiled::restricting_group_roles;
 pub use grants::{ANY_ACTION, Grants};
 pub use tenants::Tenants;

@@ -5,7 +5,7 @@ use tandem_common::env::clock;
 use tandem_common::pattern::matches_glob;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::date_math_names;
-use tandem_state::rehearsals::is_under;
+use tandem_state::drills::is_under;
 
 /// The largest compiled regular expression.
 const REGEX_BYTES_MAX: usize = 1 << 20;
@@ -67,7 +67,7 @@ impl Pattern {
         }
     }
 
-    /// Whether it spells out the prefix of a rehearsal.
+    /// Whether it spells out the prefix of a drill.
     fn is_under(&self, prefix: &str) -> bool {
         let text = match self {
             Pattern::Exact(text) | Pattern::Prefix(text) | Pattern::Glob(text) => text.as_str(),
@@ -115,12 +115,12 @@ impl Patterns {
         self.0.iter().any(|pattern| pattern.matches(text))
     }
 
-    /// Whether a pattern that spells out the prefix of a rehearsal matches.
+    /// Whether a pattern that spells out the prefix of a drill matches.
     pub(super) fn matches_under(&self, prefix: &str, text: &str) -> bool {
         self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.matches(text))
     }
 
-    /// Whether a pattern that spells out the prefix of a rehearsal matches every name that a wildcard can match.
+    /// Whether a pattern that spells out the prefix of a drill matches every name that a wildcard can match.
     pub(super) fn covers_under(&self, prefix: &str, wildcard: &str) -> bool {
         self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.covers(wildcard))
     }

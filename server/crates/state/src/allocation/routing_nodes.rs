@@ -181,7 +181,7 @@ impl RoutingNodes {
         }
     }
 
-    /// Leaves out the copies of branches, so that a rehearsal neither moves a real copy nor keeps one from its node.
+    /// Leaves out the copies of branches, so that a drill neither moves a real copy nor keeps one from its node.
     pub(crate) fn without_branches(mut self, state: &ClusterState) -> Self {
         state.branches().flat_map(|index| state.shards(&index.uuid)).for_each(|copies| self.count(copies, true, -1));
         self

@@ -81,7 +81,7 @@ impl CreateIndex {
         if matches!(self.origin, IndexOrigin::Leader { .. }) {
             state.adopt_backing_index(&self.name);
         }
-        super::rehearsals::adopt(state, self, facts);
+        super::drills::adopt(state, self, facts);
         allocate(state, facts, Scope::Index(&self.uuid));
         super::synchronous::index_created(state, &self.name, facts);
         Ok(())

@@ -40,7 +40,7 @@ mod overrides;
 mod placement_trial;
 pub mod promotions;
 mod put_mapping;
-pub mod rehearsals;
+pub mod drills;
 mod replicas;
 mod replication;
 mod replication_delta;
@@ -213,8 +213,9 @@ pub enum Command {
     Operation(Box<operations::OperationCommand>),
     /// Promotes a follower on record, or changes the splits or the last readiness.
     Promotion(Box<promotions::PromotionCommand>),
-    /// Changes rehearsals or their schedules.
-    Rehearsal(Box<rehearsals::RehearsalCommand>),
+    /// Changes drills or their schedules.
+    #[serde(rename = "Rehearsal")]
+    Drill(Box<drills::DrillCommand>),
     /// Changes notification channels.
     Channel(Box<notifications::ChannelCommand>),
     /// Changes the events that wait for a channel.
@@ -308,7 +309,7 @@ impl Command {
             | Command::PurgeDefinitions(_)
             | Command::Operation(_)
             | Command::Promotion(_)
-            | Command::Rehearsal(_)
+            | Command::Drill(_)
             | Command::Push(_)
             | Command::Migration(_)
             | Command::MigrationStep(_)
@@ -340,7 +341,7 @@ impl Command {
         let removals = standby::alias_removals(state, self);
         let notes = standby::notes_of(state, self);
         let unarchived = kept_for_archive::deleted_by(state, self);
-        fence_guard::guarded(self, state, |state| rehearsals::dispatch_beside_branches(self, state, facts))?;
+        fence_guard::guarded(self, state, |state| drills::dispatch_beside_branches(self, state, facts))?;
         for deleted in unarchived {
             deleted.keep(state, facts)?;
         }
@@ -420,7 +421,7 @@ impl Command {
             Command::RestoreRetired(command) => command.apply(state, facts),
             Command::Operation(command) => command.apply(state, facts),
             Command::Promotion(command) => command.apply(state, facts),
-            Command::Rehearsal(command) => command.apply(state, facts),
+            Command::Drill(command) => command.apply(state, facts),
             Command::Channel(command) => command.apply(state),
             Command::Outbox(command) => command.apply(state),
             Command::Push(command) => command.apply(state),

@@ -131,7 +131,7 @@ impl ClusterState {
         if index.is_some_and(|index| self.replications.get(name).is_some_and(|entry| entry.follows(index))) {
             return None;
         }
-        if index.is_none() && self.is_rehearsal_name(name) {
+        if index.is_none() && self.is_drill_name(name) {
             return None;
         }
         let groups = self.groups.values().filter(|group| index.map_or_else(|| group.covers_name(name), |index| group.covers(index)));

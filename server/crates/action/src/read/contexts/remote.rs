@@ -12,7 +12,7 @@ use crate::admin::resolve_index::{self, Resolved};
 use crate::ask::ask;
 use crate::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
 use crate::read::permission;
-use crate::trials::remote_search;
+use crate::preflights::remote_search;
 use crate::decode::decode;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -131,7 +131,7 @@ async fn create(services: &Services, context: &Context, name: &str, path: &[Stri
 
     let state = services.cluster.state();
     // The caller may not know the prefix yet, and would wait in vain for the index.
-    if state.rehearsal_over(name).is_some() {
+    if state.drill_over(name).is_some() {
         let here = &state.cluster_name;
         return Err(Error::illegal_argument(format!("[{name}] is in the branch of a drill in cluster [{here}]; send the write there")));
     }

@@ -27,8 +27,8 @@ pub fn is_left_out(state: &ClusterState, group: &Group, name: &str) -> bool {
     !is_covered
         && pattern::matches(&group.rule.pattern, matched_name)
         && !OWN_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
-        && !state.is_rehearsal_name(name)
-        && state.rehearsed_prefix(name).is_none()
+        && !state.is_drill_name(name)
+        && state.drilled_prefix(name).is_none()
 }
 
 /// On a standby with `forward_requests`: refuses the writes of clients to indices that are left out.

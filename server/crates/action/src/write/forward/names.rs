@@ -113,7 +113,7 @@ pub fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Grou
             && group.covers_name(name)
             && group.rule.follower_of(name).as_deref() == Some(name)
     };
-    state.groups.values().map(|group| &**group).find(|group| takes(group) && !state.is_rehearsal_name(name))
+    state.groups.values().map(|group| &**group).find(|group| takes(group) && !state.is_drill_name(name))
 }
 
 /// Auto-creates an index in the cluster that leads its group, or else here. With `forward_requests` it waits for a failover, like the

@@ -7,7 +7,7 @@ use tandem_common::{Action, Context, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
-use tandem_state::command::rehearsals::RehearsalCommand;
+use tandem_state::command::drills::DrillCommand;
 use tandem_state::groups::Group;
 
 const ACTION: Action = Action("internal:replication/group/prefixes");
@@ -19,7 +19,7 @@ pub(super) fn offered(state: &ClusterState, group: &Group) -> Vec<String> {
     if !group.options.forward_writes {
         return Vec::new();
     }
-    let prefixes: BTreeSet<&str> = state.rehearsals.prefixes().collect();
+    let prefixes: BTreeSet<&str> = state.drills.prefixes().collect();
     prefixes.into_iter().map(str::to_owned).collect()
 }
 
@@ -27,12 +27,12 @@ pub(super) fn offered(state: &ClusterState, group: &Group) -> Vec<String> {
 #[tandem_common::boxed]
 pub(super) async fn take(services: &CcrServices, group: &str, offered: &[String]) -> Result<()> {
     let state = services.cluster.state();
-    let is_known = state.rehearsals.of_leaders.get(group).into_iter().flatten().eq(offered);
+    let is_known = state.drills.of_leaders.get(group).into_iter().flatten().eq(offered);
     if is_known || !state.groups.contains_key(group) {
         return Ok(());
     }
     let context = Context::with_timeout(Subject::Node, ACTION, COMMIT_LIMIT);
-    let command = RehearsalCommand::NoteLeader(group.to_owned(), offered.iter().cloned().collect());
-    services.cluster.submit(&context, Command::Rehearsal(Box::new(command))).await?;
+    let command = DrillCommand::NoteLeader(group.to_owned(), offered.iter().cloned().collect());
+    services.cluster.submit(&context, Command::Drill(Box::new(command))).await?;
     Ok(())
 }

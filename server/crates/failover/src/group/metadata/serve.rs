@@ -95,15 +95,15 @@ pub async fn answer_watch_group(
             continue;
         }
 
-        let rehearsal_prefixes = prefixes::offered(&state, &group);
+        let drill_prefixes = prefixes::offered(&state, &group);
         let mut response = wire::WatchGroupResponse {
             cluster_uuid: state.cluster_uuid.clone(),
             cluster_name: state.cluster_name.clone(),
             version: state.version,
             position: lineage::write(state.position().as_ref()),
             alone_after: alone_after::offered(&state, &group)?,
-            fingerprint: fingerprint(&state, &group, &indices, &rehearsal_prefixes),
-            rehearsal_prefixes,
+            fingerprint: fingerprint(&state, &group, &indices, &drill_prefixes),
+            drill_prefixes,
             partner: partner(&state, &group, &indices).unwrap_or_default().to_owned(),
             ..wire::WatchGroupResponse::default()
         };

@@ -120,7 +120,7 @@ pub(super) async fn watch(
     lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
 
     alone_after::take(services, &group.name, &response.alone_after).await?;
-    prefixes::take(services, &group.name, &response.rehearsal_prefixes).await?;
+    prefixes::take(services, &group.name, &response.drill_prefixes).await?;
 
     if response.fingerprint == cursor.seen {
         return Ok(None);

@@ -10,7 +10,7 @@ mod members;
 mod missing;
 mod observe;
 mod standby;
-pub mod trials;
+pub mod preflights;
 
 pub(crate) use kept::{poll_interval, start_keeping};
 pub(crate) use last_seen::until_scraped;
@@ -178,7 +178,7 @@ async fn check_leader(
     let singles = findings::single_followers(&state, alias);
     if !singles.is_empty() {
         seen.streams = streams(services, &singles, source).await;
-        seen.preflight = trials::last_result(services, context, alias, None, source, seen.leader.evidence().is_ok()).await;
+        seen.preflight = preflights::last_result(services, context, alias, None, source, seen.leader.evidence().is_ok()).await;
     }
     let (mut findings, not_covered) = findings::outside_groups(&state, alias, &seen);
     let followed = groups_from(&state, alias);

@@ -1,6 +1,6 @@
 //! Gathers the observations for the assessment of a group.
 
-use super::{ACTION, ASK_LIMIT, members, survey, trials};
+use super::{ACTION, ASK_LIMIT, members, survey, preflights};
 use crate::election;
 use crate::group::synchronous;
 use crate::observe::{silence, stream};
@@ -80,7 +80,7 @@ pub(super) async fn follower(
     source: Source<'_>,
 ) -> Observations<'static> {
     let is_reachable = leader.evidence().is_ok_and(|survey| survey.peer.uuid == group.peer.uuid);
-    let preflight = trials::last_result(services, context, &group.rule.leader_alias, Some(group), source, is_reachable).await;
+    let preflight = preflights::last_result(services, context, &group.rule.leader_alias, Some(group), source, is_reachable).await;
     let names: Vec<String> = services.cluster.state().followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
     let streams = streams(services, &names, source).await;
     let since = match source {

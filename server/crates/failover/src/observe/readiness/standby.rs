@@ -10,7 +10,7 @@ use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::groups::{Group, Peer};
 
-/// How long the leader waits in all. The standby calls it back, and may wait for its trials.
+/// How long the leader waits in all. The standby calls it back, and may wait for its preflight checks.
 const ANSWER_LIMIT: Duration = Duration::from_secs(9);
 
 /// What the follower of a led group says of itself.

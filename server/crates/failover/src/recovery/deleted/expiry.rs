@@ -8,7 +8,7 @@ use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::{Command, DeleteIndex};
 use tandem_state::lost_parts::LostPart;
-use tandem_state::rehearsals::{Ending, Phase};
+use tandem_state::drills::{Ending, Phase};
 
 const ACTION: Action = Action("internal:replication/deleted/purge");
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -58,8 +58,8 @@ pub fn start(services: &CcrServices) {
 
 /// Whether the branch of a DR drill has just been dropped to make room. That may have been enough.
 fn has_dropped_branch(state: &ClusterState, within: Duration) -> bool {
-    let dropped = state.rehearsals.all.iter().filter(|rehearsal| rehearsal.phase == Phase::Ended(Ending::Disk));
-    dropped.filter_map(|rehearsal| rehearsal.ended_millis).any(|ended| clock::wall_since(ended) < within)
+    let dropped = state.drills.all.iter().filter(|drill| drill.phase == Phase::Ended(Ending::Disk));
+    dropped.filter_map(|drill| drill.ended_millis).any(|ended| clock::wall_since(ended) < within)
 }
 
 /// Returns the commands that purge what has expired. Pure.

@@ -4,7 +4,7 @@ pub(super) mod lead;
 pub(super) mod operations;
 mod read;
 pub(super) mod readiness;
-pub(super) mod rehearsals;
+pub(super) mod drills;
 mod render;
 
 use crate::replication::plugin::autofollow::ACTION as DEFINE;

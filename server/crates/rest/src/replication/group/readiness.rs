@@ -6,13 +6,13 @@ use crate::{App, Call};
 use http::Method;
 use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
-    DifferencesJson, FailedTrialJson, FindingsJson, GroupReadinessJson, LastKnownJson, LeaderReadinessJson, ProblemJson, ReadinessJson,
-    ReadinessLagJson, RetiredNameJson, StandbyReadinessJson, TakeoverJson, TrialsJson,
+    DifferencesJson, FailedPreflightJson, FindingsJson, GroupReadinessJson, LastKnownJson, LeaderReadinessJson, ProblemJson, ReadinessJson,
+    ReadinessLagJson, RetiredNameJson, StandbyReadinessJson, TakeoverJson, PreflightsJson,
 };
 use tandem_common::units::iso_time;
 use tandem_common::wording::plain;
 use tandem_common::{Action, Result};
-use tandem_failover::observe::readiness::trials::{FailedTrial, Trials};
+use tandem_failover::observe::readiness::preflights::{FailedPreflight, Preflights};
 use tandem_failover::observe::readiness::{
     self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem, StandbyReadiness,
 };
@@ -67,18 +67,18 @@ fn standby_readiness_json(
     StandbyReadinessJson { group, cluster_name, ready, not_asked, problems: in_plain_words(&problems), only_in_standby }
 }
 
-fn trials_json(trials: &Trials) -> TrialsJson {
+fn preflights_json(preflights: &Preflights) -> PreflightsJson {
     const LISTED_MAX: usize = 100;
 
     let failed =
-        |failed: &FailedTrial| FailedTrialJson { trial: failed.kind.name().to_owned(), subject: failed.subject.clone(), reason: plain(&failed.reason) };
+        |failed: &FailedPreflight| FailedPreflightJson { preflight: failed.kind.name().to_owned(), subject: failed.subject.clone(), reason: plain(&failed.reason) };
 
-    TrialsJson {
-        tried_at: iso_time(trials.tried_at_millis),
-        age_seconds: trials.age.as_secs_f64(),
-        count: trials.count,
-        compared: trials.is_compared,
-        failed: trials.failed.iter().take(LISTED_MAX).map(failed).collect(),
+    PreflightsJson {
+        tried_at: iso_time(preflights.tried_at_millis),
+        age_seconds: preflights.age.as_secs_f64(),
+        count: preflights.count,
+        compared: preflights.is_compared,
+        failed: preflights.failed.iter().take(LISTED_MAX).map(failed).collect(),
     }
 }
 
@@ -128,7 +128,7 @@ fn findings_json(findings: &Findings) -> FindingsJson {
         lag: ReadinessLagJson { operations: findings.lag.operations, seconds: findings.lag.seconds },
         not_followed: findings.not_followed.clone(),
         definitions: findings.definitions.clone().map(|kinds| kinds.into_iter().map(of_kind).collect()),
-        trials: findings.trials.as_ref().map(trials_json),
+        preflights: findings.preflights.as_ref().map(preflights_json),
     }
 }
 

@@ -63,9 +63,9 @@ fn detach(state: &mut ClusterState, facts: &mut Facts, op_terms: &BTreeMap<Index
     }
     DeleteGroup { group: group.name.clone(), release: None }.apply(state)?;
     state.last_readiness.remove(&Group::rule_name(&group.name));
-    let rehearsals = Arc::make_mut(&mut state.rehearsals);
-    rehearsals.schedules.remove(&group.name);
-    rehearsals.of_leaders.remove(&group.name);
+    let drills = Arc::make_mut(&mut state.drills);
+    drills.schedules.remove(&group.name);
+    drills.of_leaders.remove(&group.name);
     Ok(())
 }
 

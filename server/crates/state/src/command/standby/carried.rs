@@ -115,7 +115,7 @@ impl Group {
     pub fn would_cover(&self, state: &ClusterState, index: &CreateIndex) -> bool {
         let is_hidden = INDEX_HIDDEN.get(&index.settings) && split_backing_name(&index.name).is_none();
         !is_hidden
-            && !state.is_rehearsal_name(&index.name)
+            && !state.is_drill_name(&index.name)
             && Group { rule: Arc::new(self.local_rule()), ..Group::default() }.covers_name(&index.name)
     }
 }

@@ -1,4 +1,4 @@
-//! Rehearsals between real processes: a branch holds one moment, nothing leaves it, and a takeover does not notice it.
+//! Drills between real processes: a branch holds one moment, nothing leaves it, and a takeover does not notice it.
 
 use crate::groups::{clusters, create, definition, has, status_when, syncing, write};
 use crate::lead::regions::{self, GROUP, LIMIT, Regions};
@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster_tests::process::{TestNode, eventually};
 
-const REHEARSAL: &str = "/_plugins/_replication/_group/shop/_rehearsal";
+const DRILL: &str = "/_plugins/_replication/_group/shop/_rehearsal";
 const REPORTS: &str = "/_plugins/_replication/_rehearsals";
 
 fn open(node: &TestNode) -> Value {
-    node.must(200, "POST", REHEARSAL, Some(&json!({"prefix": "drill-", "timeout": "50s"})))
+    node.must(200, "POST", DRILL, Some(&json!({"prefix": "drill-", "timeout": "50s"})))
 }
 
 fn newest_report(node: &TestNode) -> Value {
@@ -70,7 +70,7 @@ fn standby_of_everything() -> [TestNode; 2] {
 fn nothing_that_a_test_application_does_leaves_its_branch() {
     let [east, west] = standby_of_everything();
     west.must(403, "PUT", "/.app/_doc/1", Some(&json!({})));
-    west.must(400, "POST", REHEARSAL, Some(&json!({"prefix": "ord"})));
+    west.must(400, "POST", DRILL, Some(&json!({"prefix": "ord"})));
     east.must(200, "PUT", "/.uncovered", Some(&json!({"settings": {"index.hidden": true, "number_of_replicas": 0}})));
     assert_eq!(open(&west)["branch"]["indices"], 2);
     assert_eq!(ids(&west, "drill-*"), ["logged", "real"]);
@@ -96,7 +96,7 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     }
     syncing(&west, 2);
 
-    let report = west.must(200, "DELETE", REHEARSAL, None);
+    let report = west.must(200, "DELETE", DRILL, None);
     assert_eq!((&report["ended_by"], &report["tried"]["total"]["writes"]), (&json!("request"), &json!(4)), "{report}");
     assert_eq!(report["would_have_lost"]["lag_known"], true, "{report}");
     assert_eq!(report["would_have_lost"]["acknowledged_writes"], true, "{report}");
@@ -143,7 +143,7 @@ fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_
     status_when(&west, "the group has a common checkpoint", |status| status["tandem"]["group"]["common"].is_object());
     west.must(200, "POST", &format!("{GROUP}/_pause"), None);
     open(&west);
-    let report = west.must(200, "DELETE", REHEARSAL, None);
+    let report = west.must(200, "DELETE", DRILL, None);
     let lost = &report["would_have_lost"];
     assert_eq!((&lost["acknowledged_writes"], &lost["lag_known"]), (&json!(true), &json!(false)), "{report}");
     west.must(200, "POST", &format!("{GROUP}/_resume"), None);
@@ -158,27 +158,27 @@ fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_
             }
         });
         eventually(LIMIT, "the writes arrive", || has(&west, "shop-a", &id(10)));
-        let opened = west.client().json("POST", REHEARSAL, Some(&json!({"prefix": "drill-", "timeout": "50s"})));
+        let opened = west.client().json("POST", DRILL, Some(&json!({"prefix": "drill-", "timeout": "50s"})));
         is_done.store(true, Ordering::Relaxed);
         opened.unwrap()
     });
     assert_eq!(opened.0, 200, "{}", opened.1);
     let found = ids(&west, "drill-*");
     assert!(found.len() > 10 && found.iter().enumerate().all(|(number, found)| *found == id(number)), "{found:?}");
-    west.must(200, "DELETE", REHEARSAL, None);
+    west.must(200, "DELETE", DRILL, None);
 
     let schedule = json!({"prefix": "drill-", "ttl": "100ms", "schedule": {"interval": {"period": 1, "unit": "seconds"}}});
-    west.must(200, "PUT", &format!("{REHEARSAL}/_schedule"), Some(&schedule));
+    west.must(200, "PUT", &format!("{DRILL}/_schedule"), Some(&schedule));
     eventually(LIMIT, "a scheduled rehearsal has expired", || {
         let all = west.must(200, "GET", REPORTS, None);
         all["rehearsals"].as_array().unwrap().iter().any(|one| one["scheduled"] == true && one["ended_by"] == "ttl")
     });
-    west.must(200, "DELETE", &format!("{REHEARSAL}/_schedule"), None);
+    west.must(200, "DELETE", &format!("{DRILL}/_schedule"), None);
 }
 
 #[test]
 #[ignore = "ci"]
-fn a_takeover_during_a_rehearsal_loses_nothing_and_the_former_leader_never_gets_the_branch() {
+fn a_takeover_during_a_drill_loses_nothing_and_the_former_leader_never_gets_the_branch() {
     let mut regions = Regions::start();
     let [east, west] = &regions.sides;
     create(east, "shop-orders");

@@ -1,4 +1,4 @@
-//! What the report of a rehearsal holds. Every part is bounded, because it stays in the cluster state.
+//! What the report of a drill holds. Every part is bounded, because it stays in the cluster state.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -56,14 +56,15 @@ pub struct Assessment {
     pub takes_over: bool,
     /// The kind and the reason of each problem.
     pub problems: Vec<(String, String)>,
-    /// The result of the trials, if they had one.
+    /// The result of the preflight checks, if they had one.
     #[serde(default)]
-    pub trials: Option<TrialResult>,
+    #[serde(rename = "trials")]
+    pub preflights: Option<PreflightResult>,
 }
 
-/// The trials of a group's readiness.
+/// The preflight checks of a group's readiness.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TrialResult {
+pub struct PreflightResult {
     /// When they began, in epoch milliseconds.
     pub at_millis: i64,
     /// How many there were.
@@ -110,8 +111,8 @@ impl Assessment {
     }
 }
 
-impl TrialResult {
-    /// Records a failed trial.
+impl PreflightResult {
+    /// Records a failed preflight check.
     pub fn add(&mut self, kind: &str, subject: &str, reason: &str) {
         if self.failed.len() < NAMED_MAX {
             self.failed.push((kind.to_owned(), shortened(subject), shortened(reason)));

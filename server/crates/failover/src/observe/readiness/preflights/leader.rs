@@ -1,9 +1,9 @@
-//! The leader's side. It tells a follower only whether a trial fails, and never why.
+//! The leader's side. It tells a follower only whether a preflight check fails, and never why.
 
 use crate::peers::identify;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_action::trials::{self, About, Failing, Kind, Trial};
+use tandem_action::preflights::{self, About, Failing, Kind, Preflight};
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_indices::history::guard::{CHANGES, Follower};
@@ -13,7 +13,7 @@ use tandem_state::groups::Group;
 /// A connection that takes longer to answer does not work here either.
 const CONNECTION_LIMIT: Duration = Duration::from_secs(3);
 
-/// Returns the trials that the standby of `group` cannot derive from its own state: of this cluster's settings and snapshots, and of its
+/// Returns the preflight checks that the standby of `group` cannot derive from its own state: of this cluster's settings and snapshots, and of its
 /// connections but those to the standby and the witness, which serve the failover.
 ///
 /// # Errors
@@ -24,9 +24,9 @@ pub(crate) async fn needs_of_standby(
     context: &Context,
     state: &ClusterState,
     group: &Group,
-) -> Result<BTreeSet<Trial>> {
-    let mut needs = trials::of_settings(services, context).await?;
-    needs.extend(trials::of_snapshots(services, state).await);
+) -> Result<BTreeSet<Preflight>> {
+    let mut needs = preflights::of_settings(services, context).await?;
+    needs.extend(preflights::of_snapshots(services, state).await);
     let remotes = services.remotes.list(state);
     let mut asked = Vec::new();
     for remote in &remotes {
@@ -39,14 +39,14 @@ pub(crate) async fn needs_of_standby(
             && ![Some(&group.peer.uuid), Some(&state.cluster_uuid), witness].contains(&Some(&peer.uuid))
             && !state.revoked_clusters.contains(&peer.uuid)
         {
-            needs.insert(Trial { wanted: peer.uuid, ..Trial::of(Kind::Connection, remote.alias()) });
-            needs.insert(Trial { wanted: state.cluster_uuid.clone(), ..Trial::of(Kind::RemoteSearch, remote.alias()) });
+            needs.insert(Preflight { wanted: peer.uuid, ..Preflight::of(Kind::Connection, remote.alias()) });
+            needs.insert(Preflight { wanted: state.cluster_uuid.clone(), ..Preflight::of(Kind::RemoteSearch, remote.alias()) });
         }
     }
     Ok(needs)
 }
 
-/// Runs trials for a follower with this `leader_cluster_role`. Returns their outcomes in order, and `None` for those that it may not see.
+/// Runs preflight checks for a follower with this `leader_cluster_role`. Returns their outcomes in order, and `None` for those that it may not see.
 ///
 /// # Errors
 /// The caller may list no index, or a node does not answer.
@@ -56,23 +56,23 @@ pub(crate) async fn run_for_follower(
     context: &Context,
     state: &ClusterState,
     role: &str,
-    asked: &[Trial],
+    asked: &[Preflight],
 ) -> Result<Vec<Option<Failing>>> {
     let permitted = permitted(&Follower::of(&services.access, context, role, &[])?, state, asked)?;
-    let trials: Vec<Trial> = permitted.iter().cloned().collect();
-    let failures = trials::run(services, context, &trials).await?;
-    let outcome = |trial: &Trial| permitted.contains(trial).then(|| failures.get(trial).map_or(Failing::Nowhere, |(failing, _)| *failing));
+    let preflights: Vec<Preflight> = permitted.iter().cloned().collect();
+    let failures = preflights::run(services, context, &preflights).await?;
+    let outcome = |preflight: &Preflight| permitted.contains(preflight).then(|| failures.get(preflight).map_or(Failing::Nowhere, |(failing, _)| *failing));
     Ok(asked.iter().map(outcome).collect())
 }
 
-fn permitted(follower: &Follower<'_>, state: &ClusterState, asked: &[Trial]) -> Result<BTreeSet<Trial>> {
+fn permitted(follower: &Follower<'_>, state: &ClusterState, asked: &[Preflight]) -> Result<BTreeSet<Preflight>> {
     follower.require_listing()?;
     // A refusal is audited, so the permission is looked at only if it is needed.
-    let sees_definitions = asked.iter().any(|trial| trial.kind.about() == About::Definitions) && follower.require_definitions().is_ok();
-    let is_permitted = |trial: &&Trial| match trial.kind.about() {
+    let sees_definitions = asked.iter().any(|preflight| preflight.kind.about() == About::Definitions) && follower.require_definitions().is_ok();
+    let is_permitted = |preflight: &&Preflight| match preflight.kind.about() {
         About::Cluster => true,
-        About::Index => follower.lists(state, &trial.subject),
-        About::Document => follower.require(CHANGES, &trial.subject).is_ok(),
+        About::Index => follower.lists(state, &preflight.subject),
+        About::Document => follower.require(CHANGES, &preflight.subject).is_ok(),
         About::Definitions => sees_definitions,
     };
     Ok(asked.iter().filter(is_permitted).cloned().collect())

@@ -9,8 +9,8 @@ use crate::{DiskLevel, DiskPressure, FollowRule, IndexOrigin};
 use tandem_common::settings::catalogue::MAX_SHARDS_PER_NODE;
 use tandem_common::{IndexUuid, NodeId, PrimaryTerm, SeqNo};
 
-fn run(state: &mut ClusterState, command: RehearsalCommand) -> Result<()> {
-    Command::Rehearsal(Box::new(command)).apply(state, &mut facts())
+fn run(state: &mut ClusterState, command: DrillCommand) -> Result<()> {
+    Command::Drill(Box::new(command)).apply(state, &mut facts())
 }
 
 fn terms(prefix: &str) -> Terms {
@@ -30,34 +30,34 @@ fn follower() -> ClusterState {
 }
 
 /// As [`follower`], with the branch `drill-orders`.
-fn rehearsing() -> ClusterState {
+fn drilling() -> ClusterState {
     let mut state = follower();
-    run(&mut state, RehearsalCommand::Begin("r".into(), "all".into(), terms("drill-"))).unwrap();
+    run(&mut state, DrillCommand::Begin("r".into(), "all".into(), terms("drill-"))).unwrap();
     let (uuid, shards) = (IndexUuid("u-orders".into()), vec![(NodeId("n1".into()), SeqNo(3))]);
-    let index = CreateIndex { origin: IndexOrigin::Branch { rehearsal: "r".into(), uuid, shards }, ..create("drill-orders", 1, 0) };
+    let index = CreateIndex { origin: IndexOrigin::Branch { drill: "r".into(), uuid, shards }, ..create("drill-orders", 1, 0) };
     let branch = Branch { id: "r".into(), indices: vec![index], highest_op_term: PrimaryTerm(7), contents: Default::default() };
-    run(&mut state, RehearsalCommand::Branch(branch)).unwrap();
-    run(&mut state, RehearsalCommand::Open("r".into())).unwrap();
+    run(&mut state, DrillCommand::Branch(branch)).unwrap();
+    run(&mut state, DrillCommand::Open("r".into())).unwrap();
     state
 }
 
 #[track_caller]
 fn assert_ended(state: &ClusterState, ending: Ending) {
-    assert_eq!(state.rehearsals.all[0].phase, Phase::Ended(ending));
+    assert_eq!(state.drills.all[0].phase, Phase::Ended(ending));
     assert!(!state.indices.values().any(|index| index.is_branch()));
 }
 
 #[test]
 fn a_prefix_must_be_valid_and_free() {
     for prefix in ["", "ord", "orders", ".drill", "Drill-", "a*", "_a"] {
-        assert!(run(&mut follower(), RehearsalCommand::Begin("r".into(), "all".into(), terms(prefix))).is_err(), "{prefix}");
+        assert!(run(&mut follower(), DrillCommand::Begin("r".into(), "all".into(), terms(prefix))).is_err(), "{prefix}");
     }
-    assert!(run(&mut rehearsing(), RehearsalCommand::Begin("s".into(), "all".into(), terms("other-"))).is_err());
+    assert!(run(&mut drilling(), DrillCommand::Begin("s".into(), "all".into(), terms("other-"))).is_err());
 }
 
 #[test]
 fn only_a_wildcard_with_the_prefix_reaches_a_branch_and_no_group_covers_it() {
-    let mut state = rehearsing();
+    let mut state = drilling();
     new_index(&mut state, "drill-new").unwrap();
     let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
     for (pattern, count) in [("*", 1), ("_all", 1), ("*orders", 1), ("d*", 0), ("drill-*", 2), ("drill-o*", 1), ("drill-new", 1)] {
@@ -69,7 +69,7 @@ fn only_a_wildcard_with_the_prefix_reaches_a_branch_and_no_group_covers_it() {
 
 #[test]
 fn neither_an_alias_nor_a_redirected_write_crosses_the_edge_of_a_branch() {
-    let state = rehearsing();
+    let state = drilling();
     for (index, alias, is_allowed) in [("drill-orders", "drill-a", true), ("drill-orders", "a", false), ("orders", "drill-a", false)] {
         let add = AliasChange::Add { uuid: state.indices[index].uuid.clone(), alias: alias.into(), metadata: Default::default() };
         let outcome = Command::UpdateAliases(UpdateAliases { changes: vec![add] }).apply(&mut state.clone(), &mut facts());
@@ -88,13 +88,13 @@ fn neither_an_alias_nor_a_redirected_write_crosses_the_edge_of_a_branch() {
 
 #[test]
 fn a_prefix_stays_reserved_until_its_report_is_deleted() {
-    let mut state = rehearsing();
-    assert!(run(&mut state, RehearsalCommand::Forget("r".into())).is_err());
-    let ended = RehearsalCommand::End { id: "r".into(), ending: Ending::Ttl, detail: String::new(), observed: Observed::default() };
+    let mut state = drilling();
+    assert!(run(&mut state, DrillCommand::Forget("r".into())).is_err());
+    let ended = DrillCommand::End { id: "r".into(), ending: Ending::Ttl, detail: String::new(), observed: Observed::default() };
     run(&mut state, ended).unwrap();
     assert_ended(&state, Ending::Ttl);
     assert!(new_index(&mut state, "drill-orders").is_err() && state.confine_write("drill-orders", "orders".into()).is_err());
-    run(&mut state, RehearsalCommand::Forget("r".into())).unwrap();
+    run(&mut state, DrillCommand::Forget("r".into())).unwrap();
     new_index(&mut state, "drill-orders").unwrap();
     assert!(state.has_real_index("drill-orders"));
 }
@@ -103,7 +103,7 @@ fn a_prefix_stays_reserved_until_its_report_is_deleted() {
 fn a_follower_forwards_no_write_under_a_prefix_of_its_leader_unless_real_names_use_it() {
     let mut state = follower();
     Arc::make_mut(state.groups.get_mut("all").unwrap()).options.forward_writes = true;
-    let note = |prefixes: &[&str]| RehearsalCommand::NoteLeader("all".into(), prefixes.iter().map(|one| (*one).to_owned()).collect());
+    let note = |prefixes: &[&str]| DrillCommand::NoteLeader("all".into(), prefixes.iter().map(|one| (*one).to_owned()).collect());
     run(&mut state, note(&["drill-", "ord"])).unwrap();
     for (name, is_taken) in
         [("drill-orders", false), ("drill-new", false), (".ds-drill-a-000001", false), ("orders", true), ("ordeal", true)]
@@ -111,12 +111,12 @@ fn a_follower_forwards_no_write_under_a_prefix_of_its_leader_unless_real_names_u
         assert_eq!(state.confine_write(name, "audit".into()).is_ok(), is_taken, "{name}");
     }
     run(&mut state, note(&[])).unwrap();
-    assert!(state.rehearsals.is_empty() && state.refuse_former_branch("drill-new").is_ok());
+    assert!(state.drills.is_empty() && state.refuse_former_branch("drill-new").is_ok());
 }
 
 #[test]
 fn a_branch_gives_way_to_a_follower_of_its_name_to_a_full_disk_and_to_the_shard_limit() {
-    let mut state = rehearsing();
+    let mut state = drilling();
     let index = CreateIndex { uuid: IndexUuid("real".into()), ..create("drill-orders", 1, 0) };
     Command::StartReplication(Box::new(following(index, "drill-orders", IndexUuid("l".into())))).apply(&mut state, &mut facts()).unwrap();
     assert_ended(&state, Ending::Collision);
@@ -129,15 +129,15 @@ fn a_branch_gives_way_to_a_follower_of_its_name_to_a_full_disk_and_to_the_shard_
         [written, new_index(&mut state, "drill-tomorrow"), delete.apply(&mut state, &mut facts())].map(|outcome| outcome.is_ok())
     };
     assert_eq!(allowed(state.clone()), [false; 3]);
-    run(&mut state, RehearsalCommand::Forget("r".into())).unwrap();
+    run(&mut state, DrillCommand::Forget("r".into())).unwrap();
     assert_eq!(allowed(state), [true; 3]);
 
-    let mut state = rehearsing();
+    let mut state = drilling();
     let disks = [(NodeId("n1".into()), DiskPressure { level: DiskLevel::High, free_per_mille: 80 })].into();
     Command::UpdateDisks(UpdateDisks { disks }).apply(&mut state, &mut facts()).unwrap();
     assert_ended(&state, Ending::Disk);
 
-    let mut state = rehearsing();
+    let mut state = drilling();
     state.persistent.set(MAX_SHARDS_PER_NODE.key, "2");
     assert!(new_index(&mut state, "drill-new").is_err());
     new_index(&mut state, "users").unwrap();
@@ -148,12 +148,12 @@ fn a_branch_gives_way_to_a_follower_of_its_name_to_a_full_disk_and_to_the_shard_
 fn a_schedule_reports_its_obstacles_and_the_reports_are_bounded() {
     let mut state = follower();
     let schedule = Schedule { definition: serde_json::Value::Null, next_millis: 0, terms: terms("drill-") };
-    run(&mut state, RehearsalCommand::Schedule("all".into(), Some(schedule))).unwrap();
-    Arc::make_mut(&mut state.rehearsals).schedules.get_mut("all").unwrap().terms.pattern = "narrower-*".into();
+    run(&mut state, DrillCommand::Schedule("all".into(), Some(schedule))).unwrap();
+    Arc::make_mut(&mut state.drills).schedules.get_mut("all").unwrap().terms.pattern = "narrower-*".into();
     for due_millis in 0..110 {
-        let due = RehearsalCommand::Due { group: "all".into(), id: due_millis.to_string(), due_millis, next_millis: due_millis + 1 };
+        let due = DrillCommand::Due { group: "all".into(), id: due_millis.to_string(), due_millis, next_millis: due_millis + 1 };
         run(&mut state, due).unwrap();
     }
     assert_ended(&state, Ending::Failure);
-    assert_eq!((state.rehearsals.all.len(), state.rehearsals.all[0].id.as_str()), (REPORTS_MAX, "10"));
+    assert_eq!((state.drills.all.len(), state.drills.all[0].id.as_str()), (REPORTS_MAX, "10"));
 }

@@ -1,4 +1,4 @@
-//! The API of rehearsals: `/_plugins/_replication/_group/{name}/_rehearsal` and `/_plugins/_replication/_rehearsals`.
+//! The API of drills: `/_plugins/_replication/_group/{name}/_rehearsal` and `/_plugins/_replication/_rehearsals`.
 
 use crate::replication::request::CHANGE;
 use crate::framework::routes::Route;
@@ -8,31 +8,31 @@ use http::Method;
 use serde_json::{Map, Value};
 use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
-    BranchActivityJson, BranchJson, RehearsalFailedTrialJson, RehearsalJson, RehearsalProblemJson, RehearsalScheduleJson, RehearsalState,
-    RehearsalTrialsJson, RehearsalsJson, TriedJson, WouldHaveLostJson,
+    BranchActivityJson, BranchJson, DrillFailedPreflightJson, DrillJson, DrillProblemJson, DrillScheduleJson, DrillState,
+    DrillPreflightsJson, DrillsJson, TriedJson, WouldHaveLostJson,
 };
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
-use tandem_failover::drill::{self, RehearsalRequest};
+use tandem_failover::drill::{self, DrillRequest};
 use tandem_security::access;
-use tandem_state::rehearsals::{Activity, Assessment, Contents, Ending, Phase, Rehearsal, Schedule, TrialResult};
+use tandem_state::drills::{Activity, Assessment, Contents, Ending, Phase, Drill, Schedule, PreflightResult};
 
-const REHEARSAL: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
+const DRILL_PATH: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
 const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
 const REPORT: &str = "/_plugins/_replication/_rehearsals/{id}";
 const PROMOTE: Action = Action("indices:admin/plugins/replication/index/promote");
-const REHEARSE: Action = Action(tandem_security::authorization::REHEARSE);
+const DRILL_ACTION: Action = Action(tandem_security::authorization::DRILL_ACTION);
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
 
-/// Returns the routes of this module. Whoever may only rehearse cannot delete the reports.
+/// Returns the routes of this module. Whoever may only drill cannot delete the reports.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::POST], REHEARSAL, REHEARSE, CHANGE, open),
-        Route::typed(&[Method::DELETE], REHEARSAL, REHEARSE, CHANGE, end),
+        Route::typed(&[Method::POST], DRILL_PATH, DRILL_ACTION, CHANGE, open),
+        Route::typed(&[Method::DELETE], DRILL_PATH, DRILL_ACTION, CHANGE, end),
 
         // The schedule.
-        Route::typed(&[Method::PUT], SCHEDULE, REHEARSE, CHANGE, put_schedule),
-        Route::typed(&[Method::DELETE], SCHEDULE, REHEARSE, CHANGE, delete_schedule),
+        Route::typed(&[Method::PUT], SCHEDULE, DRILL_ACTION, CHANGE, put_schedule),
+        Route::typed(&[Method::DELETE], SCHEDULE, DRILL_ACTION, CHANGE, delete_schedule),
 
         // The reports.
         Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
@@ -42,10 +42,10 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// Returns the terms in the body, and its `schedule`.
-fn read_request(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
+fn read_request(call: &Call) -> Result<(DrillRequest, Option<Value>)> {
     let wrong = || Error::illegal_argument("the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]");
 
-    let mut request = RehearsalRequest::default();
+    let mut request = DrillRequest::default();
     let mut schedule = None;
     for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
         match (key.as_str(), value) {
@@ -60,15 +60,15 @@ fn read_request(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
     Ok((request, schedule))
 }
 
-async fn open(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+async fn open(app: App, call: Call) -> Result<Json<DrillJson>> {
     let (request, None) = read_request(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
     let opened = drill::open(&app.services, &call.context, call.value("name"), request).await?;
-    Json::ok(&rehearsal_json(&app, &call, &opened))
+    Json::ok(&drill_json(&app, &call, &opened))
 }
 
-async fn end(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+async fn end(app: App, call: Call) -> Result<Json<DrillJson>> {
     let ended = drill::end(&app.services, &call.context, call.value("name")).await?;
-    Json::ok(&rehearsal_json(&app, &call, &ended))
+    Json::ok(&drill_json(&app, &call, &ended))
 }
 
 async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -82,9 +82,9 @@ async fn delete_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>>
     Json::acknowledged()
 }
 
-async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
-    let (rehearsals, schedules) = drill::list(&app.services, &call.context);
-    let schedule = |(group, Schedule { definition, next_millis, terms }): (String, Schedule)| RehearsalScheduleJson {
+async fn list(app: App, call: Call) -> Result<Json<DrillsJson>> {
+    let (drills, schedules) = drill::list(&app.services, &call.context);
+    let schedule = |(group, Schedule { definition, next_millis, terms }): (String, Schedule)| DrillScheduleJson {
         group,
         schedule: definition,
         next_at: iso_time(next_millis),
@@ -92,15 +92,15 @@ async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
         ttl: format_time(terms.ttl),
     };
 
-    Json::ok(&RehearsalsJson {
-        rehearsals: rehearsals.iter().map(|rehearsal| rehearsal_json(&app, &call, rehearsal)).collect(),
+    Json::ok(&DrillsJson {
+        drills: drills.iter().map(|drill| drill_json(&app, &call, drill)).collect(),
         schedules: schedules.into_iter().map(schedule).collect(),
     })
 }
 
-async fn get(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+async fn get(app: App, call: Call) -> Result<Json<DrillJson>> {
     let found = drill::get(&app.services, &call.context, call.value("id"))?;
-    Json::ok(&rehearsal_json(&app, &call, &found))
+    Json::ok(&drill_json(&app, &call, &found))
 }
 
 async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -108,39 +108,39 @@ async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     Json::acknowledged()
 }
 
-fn rehearsal_json(app: &App, call: &Call, rehearsal: &Rehearsal) -> RehearsalJson {
-    let (status, ended_by) = match rehearsal.phase {
-        Phase::Choosing | Phase::Filling => (RehearsalState::Opening, None),
-        Phase::Open => (RehearsalState::Open, None),
-        Phase::Ended(Ending::Failure) => (RehearsalState::Failed, None),
-        Phase::Ended(Ending::Request) => (RehearsalState::Ended, Some("request")),
-        Phase::Ended(Ending::Ttl) => (RehearsalState::Ended, Some("ttl")),
-        Phase::Ended(Ending::Disk) => (RehearsalState::Ended, Some("disk")),
-        Phase::Ended(Ending::ShardLimit) => (RehearsalState::Ended, Some("shard_limit")),
-        Phase::Ended(Ending::Collision) => (RehearsalState::Ended, Some("collision")),
+fn drill_json(app: &App, call: &Call, drill: &Drill) -> DrillJson {
+    let (status, ended_by) = match drill.phase {
+        Phase::Choosing | Phase::Filling => (DrillState::Opening, None),
+        Phase::Open => (DrillState::Open, None),
+        Phase::Ended(Ending::Failure) => (DrillState::Failed, None),
+        Phase::Ended(Ending::Request) => (DrillState::Ended, Some("request")),
+        Phase::Ended(Ending::Ttl) => (DrillState::Ended, Some("ttl")),
+        Phase::Ended(Ending::Disk) => (DrillState::Ended, Some("disk")),
+        Phase::Ended(Ending::ShardLimit) => (DrillState::Ended, Some("shard_limit")),
+        Phase::Ended(Ending::Collision) => (DrillState::Ended, Some("collision")),
     };
 
     let sees_all = access::is_unlimited(&app.services.access, &call.context);
-    let by_index = rehearsal.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
+    let by_index = drill.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
 
-    RehearsalJson {
-        id: rehearsal.id.clone(),
-        group: rehearsal.group.clone(),
-        leader: rehearsal.leader.clone(),
-        prefix: rehearsal.terms.prefix.clone(),
+    DrillJson {
+        id: drill.id.clone(),
+        group: drill.group.clone(),
+        leader: drill.leader.clone(),
+        prefix: drill.terms.prefix.clone(),
         status,
         ended_by: ended_by.map(str::to_owned),
-        reason: Some(rehearsal.detail.clone()).filter(|detail| !detail.is_empty()),
-        user: rehearsal.terms.user.clone(),
-        scheduled: rehearsal.is_scheduled,
-        started_at: iso_time(rehearsal.started_millis),
-        opened_in_millis: rehearsal.opened_millis.map(|opened| (opened - rehearsal.started_millis).max(0)),
-        expires_at: if rehearsal.is_running() { rehearsal.expires_millis().map(iso_time) } else { None },
-        ended_at: rehearsal.ended_millis.map(iso_time),
-        open_for_millis: rehearsal.opened_millis.zip(rehearsal.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
-        branch: rehearsal.contents.as_ref().map(branch_json),
-        would_have_lost: rehearsal.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
-        tried: TriedJson { total: branch_activity_json(rehearsal.observed.total), indices: by_index.collect() },
+        reason: Some(drill.detail.clone()).filter(|detail| !detail.is_empty()),
+        user: drill.terms.user.clone(),
+        scheduled: drill.is_scheduled,
+        started_at: iso_time(drill.started_millis),
+        opened_in_millis: drill.opened_millis.map(|opened| (opened - drill.started_millis).max(0)),
+        expires_at: if drill.is_running() { drill.expires_millis().map(iso_time) } else { None },
+        ended_at: drill.ended_millis.map(iso_time),
+        open_for_millis: drill.opened_millis.zip(drill.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
+        branch: drill.contents.as_ref().map(branch_json),
+        would_have_lost: drill.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
+        tried: TriedJson { total: branch_activity_json(drill.observed.total), indices: by_index.collect() },
     }
 }
 
@@ -154,14 +154,14 @@ fn branch_json(contents: &Contents) -> BranchJson {
 /// The problems were found with the node's own permissions, so they may name anything in either cluster.
 fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLostJson {
     let shown = |reason: &str| if sees_all { reason } else { "only a user with all permissions sees the reason" }.to_owned();
-    let problem = |(kind, reason): &(String, String)| RehearsalProblemJson { kind: kind.clone(), reason: shown(reason) };
-    let failed = |(trial, subject, reason): &(String, String, String)| RehearsalFailedTrialJson {
-        trial: trial.clone(),
+    let problem = |(kind, reason): &(String, String)| DrillProblemJson { kind: kind.clone(), reason: shown(reason) };
+    let failed = |(preflight, subject, reason): &(String, String, String)| DrillFailedPreflightJson {
+        preflight: preflight.clone(),
         subject: if sees_all { subject.clone() } else { String::new() },
         reason: shown(reason),
     };
 
-    let trials = |result: &TrialResult| RehearsalTrialsJson {
+    let preflights = |result: &PreflightResult| DrillPreflightsJson {
         tried_at: iso_time(result.at_millis),
         count: result.count,
         compared: result.is_compared,
@@ -184,7 +184,7 @@ fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLos
         automatic_takeover: assessment.takes_over,
         ready: assessment.problems.is_empty(),
         problems: assessment.problems.iter().map(problem).collect(),
-        trials: assessment.trials.as_ref().map(trials),
+        preflights: assessment.preflights.as_ref().map(preflights),
     }
 }
 

@@ -1,9 +1,9 @@
-//! The cluster manager runs all trials in rounds, and keeps the last round in memory. Other nodes ask it for the result.
+//! The cluster manager runs all preflight checks in rounds, and keeps the last round in memory. Other nodes ask it for the result.
 //!
-//! A round begins when something that the trials depend on has changed, and at a fixed pace for what no cluster state shows: files, stores
+//! A round begins when something that the preflight checks depend on has changed, and at a fixed pace for what no cluster state shows: files, stores
 //! and the leader. A pause in proportion to its duration follows, so that a large cluster spends only a part of one thread on it.
 
-use super::Trials;
+use super::Preflights;
 use super::compare::{self, Heard};
 use super::plan::{self, Scope};
 use crate::election::requests::ask_manager;
@@ -18,7 +18,7 @@ use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tokio::sync::watch;
 
-/// The time between two rounds while all trials pass.
+/// The time between two rounds while all preflight checks pass.
 const INTERVAL: Duration = Duration::from_secs(30);
 /// The same while one fails.
 const FAILING_INTERVAL: Duration = Duration::from_secs(5);
@@ -61,7 +61,7 @@ struct Round {
     began: Instant,
     began_millis: i64,
     took: Duration,
-    results: BTreeMap<Scope, (Trials, Heard)>,
+    results: BTreeMap<Scope, (Preflights, Heard)>,
 }
 
 impl Round {
@@ -74,10 +74,10 @@ impl Round {
     }
 
     fn is_over(&self, state: &ClusterState, wanted_from: Option<Instant>) -> bool {
-        let has_passed = |trials: &Trials| {
-            trials.failed.is_empty() && trials.own_error.is_none() && trials.leader_error.is_none() && trials.archive_problem.is_none()
+        let has_passed = |preflights: &Preflights| {
+            preflights.failed.is_empty() && preflights.own_error.is_none() && preflights.leader_error.is_none() && preflights.archive_problem.is_none()
         };
-        let interval = if self.results.values().all(|(trials, _)| has_passed(trials)) { INTERVAL } else { FAILING_INTERVAL };
+        let interval = if self.results.values().all(|(preflights, _)| has_passed(preflights)) { INTERVAL } else { FAILING_INTERVAL };
         self.age() >= self.took + interval || wanted_from.is_some_and(|from| from > self.began) || !self.covers(state)
     }
 }
@@ -86,7 +86,7 @@ tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
     /// The cluster manager's last result for a scope, if it has one.
-    GetTrials(scope: Scope, want: Want) -> Option<Trials>, "Readiness/Trials" => "Readiness/Trials" {
+    GetPreflights(scope: Scope, want: Want) -> Option<Preflights>, "Readiness/Trials" => "Readiness/Trials" {
         Ok(result_here(services, &scope, want).await)
     }
 }
@@ -96,14 +96,14 @@ tandem_action::requests! {
 /// # Errors
 /// There is none, or the cluster manager does not answer.
 #[tandem_common::boxed]
-pub(super) async fn result(services: &CcrServices, scope: Scope, want: Want) -> Result<Trials> {
+pub(super) async fn result(services: &CcrServices, scope: Scope, want: Want) -> Result<Preflights> {
     let context = Context::with_timeout(Subject::Node, ACTION, if want == Want::Last { ANSWER_LIMIT } else { ANSWER_LIMIT + WAIT_MAX });
-    let found = ask_manager(services, &context, GetTrials(scope, want)).await?;
+    let found = ask_manager(services, &context, GetPreflights(scope, want)).await?;
     found.ok_or_else(|| Error::ResourceNotFound { reason: "the first ones have not ended yet".to_owned() })
 }
 
 #[tandem_common::boxed]
-async fn result_here(services: &CcrServices, scope: &Scope, want: Want) -> Option<Trials> {
+async fn result_here(services: &CcrServices, scope: &Scope, want: Want) -> Option<Preflights> {
     let (rounds, state, now) = (services.memory::<Rounds>(), services.cluster.state(), clock::now());
     let last = rounds.last.borrow().clone();
     let wants_newer = want == Want::Recent && last.as_ref().is_some_and(|last| last.age() > RECENT.max(last.took * PAUSE_FACTOR));
@@ -118,8 +118,8 @@ async fn result_here(services: &CcrServices, scope: &Scope, want: Want) -> Optio
         clock::timeout(WAIT_MAX, async { ended.wait_for(|round| round.as_ref().is_some_and(is_wanted)).await.is_ok() }).await;
     }
     let round = rounds.last.borrow().clone()?;
-    let (trials, _) = round.results.get(scope)?;
-    Some(Trials { tried_at_millis: round.began_millis, age: round.age(), is_outdated: !round.covers(&state), ..trials.clone() })
+    let (preflights, _) = round.results.get(scope)?;
+    Some(Preflights { tried_at_millis: round.began_millis, age: round.age(), is_outdated: !round.covers(&state), ..preflights.clone() })
 }
 
 /// Starts the task that runs the rounds while this node is the cluster manager of a cluster that follows another.

@@ -1,13 +1,13 @@
 //! Whether a standby accepts the client certificates that its leader does. By default each cluster trusts only its own CA.
 
-use super::{Kind, Trial};
+use super::{Kind, Preflight};
 use crate::Services;
 use serde_json::Value;
 use tandem_common::settings::catalogue::HTTP_TRUSTED;
 use tandem_common::{Error, Result};
 
-/// Returns a trial for each CA of this node, if applications use client certificates. Admin certificates belong to one cluster.
-pub(super) fn trials(services: &Services) -> Vec<Trial> {
+/// Returns a preflight check for each CA of this node, if applications use client certificates. Admin certificates belong to one cluster.
+pub(super) fn preflights(services: &Services) -> Vec<Preflight> {
     let state = services.cluster.state();
     let Some(tls) = services.cluster.tls() else { return Vec::new() };
     let are_used =
@@ -15,7 +15,7 @@ pub(super) fn trials(services: &Services) -> Vec<Trial> {
     if !are_used {
         return Vec::new();
     }
-    tls.client_cas().into_iter().map(|ca| Trial { kind: Kind::ClientCa, subject: ca.subject_dn, wanted: ca.fingerprint }).collect()
+    tls.client_cas().into_iter().map(|ca| Preflight { kind: Kind::ClientCa, subject: ca.subject_dn, wanted: ca.fingerprint }).collect()
 }
 
 /// Whether a sign-in configuration has an enabled domain of the type `clientcert`.

@@ -1,4 +1,4 @@
-//! The commands of rehearsals. A command about a phase names it, so a late one changes nothing.
+//! The commands of drills. A command about a phase names it, so a late one changes nothing.
 
 mod begin;
 mod branch;
@@ -12,7 +12,7 @@ pub(super) use isolation::dispatch_beside_branches;
 
 use super::{DeleteIndex, Facts};
 use crate::ClusterState;
-use crate::rehearsals::{Ending, Observed, Phase, Rehearsal, Schedule, Terms};
+use crate::drills::{Ending, Observed, Phase, Drill, Schedule, Terms};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,20 +21,20 @@ use tandem_common::{Error, Result};
 /// How many reports are kept.
 const REPORTS_MAX: usize = 100;
 
-/// Changes rehearsals or their schedules.
+/// Changes drills or their schedules.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum RehearsalCommand {
-    /// Begins a rehearsal with this id, of this group.
+pub enum DrillCommand {
+    /// Begins a drill with this id, of this group.
     Begin(String, String, Terms),
     /// Creates the indices of a branch.
     Branch(Branch),
     /// Records that all shards of a branch have started.
     Open(String),
-    /// Records what a rehearsal in this phase waits for, and what was seen.
+    /// Records what a drill in this phase waits for, and what was seen.
     Note(String, Phase, String, Observed),
-    /// Deletes the branch of a rehearsal.
+    /// Deletes the branch of a drill.
     End {
-        /// The rehearsal.
+        /// The drill.
         id: String,
         /// Why.
         ending: Ending,
@@ -53,7 +53,7 @@ pub enum RehearsalCommand {
     Due {
         /// The group.
         group: String,
-        /// The id of the rehearsal.
+        /// The id of the drill.
         id: String,
         /// The time that has come, in epoch milliseconds.
         due_millis: i64,
@@ -62,7 +62,7 @@ pub enum RehearsalCommand {
     },
 }
 
-impl RehearsalCommand {
+impl DrillCommand {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let mut changed = state.clone();
         self.change(&mut changed, facts)?;
@@ -75,28 +75,28 @@ impl RehearsalCommand {
             Self::Begin(id, group, terms) => begin::begin(state, facts, id, group, terms)?,
             Self::Branch(branch) => branch.apply(state, facts)?,
             Self::Open(id) => {
-                let rehearsal = in_phase(state, id, Phase::Filling)?;
-                (rehearsal.phase, rehearsal.opened_millis, rehearsal.detail) = (Phase::Open, Some(facts.at_millis), String::new());
+                let drill = in_phase(state, id, Phase::Filling)?;
+                (drill.phase, drill.opened_millis, drill.detail) = (Phase::Open, Some(facts.at_millis), String::new());
             }
             Self::Note(id, phase, detail, observed) => {
-                let rehearsal = in_phase(state, id, *phase)?;
-                (rehearsal.detail, rehearsal.observed) = (detail.clone(), observed.clone());
+                let drill = in_phase(state, id, *phase)?;
+                (drill.detail, drill.observed) = (detail.clone(), observed.clone());
             }
             Self::End { id, ending, detail, observed } => {
-                let seen = Arc::clone(state.rehearsals.get(id)?);
+                let seen = Arc::clone(state.drills.get(id)?);
                 // A failure to open that is committed late must not end a branch that has opened meanwhile.
                 if seen.is_running() && (*ending != Ending::Failure || seen.phase != Phase::Open) {
                     in_phase(state, id, seen.phase)?.observed = observed.clone();
                     end(state, facts, id, *ending, detail)?;
                 }
             }
-            Self::Forget(id) if state.rehearsals.get(id)?.is_running() => {
+            Self::Forget(id) if state.drills.get(id)?.is_running() => {
                 return Err(Error::illegal_argument(format!("drill [{id}] has not ended; end it first")));
             }
-            Self::Forget(id) => Arc::make_mut(&mut state.rehearsals).all.retain(|one| one.id != *id),
+            Self::Forget(id) => Arc::make_mut(&mut state.drills).all.retain(|one| one.id != *id),
             Self::Schedule(group, schedule) => begin::put_schedule(state, group, schedule.as_ref())?,
             Self::NoteLeader(group, prefixes) => {
-                let of_leaders = &mut Arc::make_mut(&mut state.rehearsals).of_leaders;
+                let of_leaders = &mut Arc::make_mut(&mut state.drills).of_leaders;
                 of_leaders.insert(group.clone(), prefixes.clone());
                 of_leaders.retain(|group, prefixes| !prefixes.is_empty() && state.groups.contains_key(group));
             }
@@ -106,20 +106,20 @@ impl RehearsalCommand {
     }
 }
 
-/// Returns a rehearsal for modification, if it is in this phase.
-fn in_phase<'a>(state: &'a mut ClusterState, id: &str, phase: Phase) -> Result<&'a mut Rehearsal> {
-    let found = Arc::make_mut(&mut state.rehearsals).all.iter_mut().find(|one| one.id == id && one.phase == phase);
+/// Returns a drill for modification, if it is in this phase.
+fn in_phase<'a>(state: &'a mut ClusterState, id: &str, phase: Phase) -> Result<&'a mut Drill> {
+    let found = Arc::make_mut(&mut state.drills).all.iter_mut().find(|one| one.id == id && one.phase == phase);
     found.map(Arc::make_mut).ok_or_else(|| Error::IllegalState { reason: format!("drill [{id}] has changed meanwhile") })
 }
 
-/// Deletes the branch of a running rehearsal, and keeps its report.
+/// Deletes the branch of a running drill, and keeps its report.
 fn end(state: &mut ClusterState, facts: &Facts, id: &str, ending: Ending, detail: &str) -> Result<()> {
-    let seen = Arc::clone(state.rehearsals.get(id)?);
+    let seen = Arc::clone(state.drills.get(id)?);
     let uuids = state.branch_of(&seen).map(|index| index.uuid.clone()).collect();
     DeleteIndex { uuids }.remove(state)?;
-    let rehearsal = in_phase(state, id, seen.phase)?;
-    (rehearsal.phase, rehearsal.ended_millis, rehearsal.detail) = (Phase::Ended(ending), Some(facts.at_millis), detail.to_owned());
-    let all = &mut Arc::make_mut(&mut state.rehearsals).all;
+    let drill = in_phase(state, id, seen.phase)?;
+    (drill.phase, drill.ended_millis, drill.detail) = (Phase::Ended(ending), Some(facts.at_millis), detail.to_owned());
+    let all = &mut Arc::make_mut(&mut state.drills).all;
     let ended: Vec<usize> = (0..all.len()).filter(|at| !all[*at].is_running() && all[*at].id != id).collect();
     if ended.len() >= REPORTS_MAX {
         // The last report with a prefix reserves it, so others go first.

@@ -2,7 +2,7 @@
 
 use super::in_phase;
 use crate::command::{CreateIndex, Facts};
-use crate::rehearsals::{Contents, Phase};
+use crate::drills::{Contents, Phase};
 use crate::{ClusterState, IndexOrigin};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tandem_common::{Error, PrimaryTerm, Result};
 /// Creates all indices of a branch in one step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Branch {
-    /// The rehearsal.
+    /// The drill.
     pub id: String,
     /// The indices, each with the origin [`IndexOrigin::Branch`]. They get the mappings that their sources have by now.
     pub indices: Vec<CreateIndex>,
@@ -24,8 +24,8 @@ pub struct Branch {
 
 impl Branch {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        let rehearsal = in_phase(state, &self.id, Phase::Choosing)?;
-        (rehearsal.phase, rehearsal.contents, rehearsal.detail) = (Phase::Filling, Some(self.contents.clone()), String::new());
+        let drill = in_phase(state, &self.id, Phase::Choosing)?;
+        (drill.phase, drill.contents, drill.detail) = (Phase::Filling, Some(self.contents.clone()), String::new());
         state.check_shards_limit(state.branch_copies() + self.contents.shards)?;
         for index in &self.indices {
             let IndexOrigin::Branch { uuid, shards, .. } = &index.origin else { return Err(Error::internal("a branch without a source")) };
@@ -47,10 +47,10 @@ impl Branch {
     }
 }
 
-/// Makes a new index under the prefix of a running rehearsal part of its branch, before it is allocated. Hard links need the node of the
+/// Makes a new index under the prefix of a running drill part of its branch, before it is allocated. Hard links need the node of the
 /// source, so such primaries are placed here, all at once.
 pub(in crate::command) fn adopt(state: &mut ClusterState, created: &CreateIndex, facts: &mut Facts) {
-    let Some(prefix) = state.rehearsal_over(&created.name).map(|rehearsal| rehearsal.terms.prefix.clone()) else { return };
+    let Some(prefix) = state.drill_over(&created.name).map(|drill| drill.terms.prefix.clone()) else { return };
     if let Some(index) = state.indices.get_mut(&created.name).map(Arc::make_mut) {
         let settings = Arc::make_mut(&mut index.settings);
         settings.set(BRANCH_PREFIX.key, prefix).set(INDEX_REBALANCE_ENABLE.key, "none").remove(SYNCHRONOUS_FOLLOWERS.key);

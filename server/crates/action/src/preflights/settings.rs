@@ -4,7 +4,7 @@
 //! Every other setting is listed in `not_compared`, with the reason.
 
 use super::node::missing;
-use super::{Kind, Trial};
+use super::{Kind, Preflight};
 use crate::Services;
 use tandem_common::settings::origins::AllowedOrigins;
 use tandem_common::settings::{Definition, catalogue, split_list};
@@ -119,15 +119,15 @@ fn folded(mut settings: Settings) -> Settings {
     settings
 }
 
-/// Returns a trial for each setting that is in effect, with this node's value.
-pub(super) fn trials(services: &Services) -> Vec<Trial> {
+/// Returns a preflight check for each setting that is in effect, with this node's value.
+pub(super) fn preflights(services: &Services) -> Vec<Preflight> {
     let settings = of_node(services);
     let switches = [
         ("http.cors.", catalogue::CORS_ENABLED.get(&settings)),
         (catalogue::SYSTEM_INDICES.key, catalogue::SYSTEM_INDICES_ENABLED.get(&settings)),
     ];
     let in_effect = compared().filter(|setting| switches.iter().all(|(prefix, is_on)| *is_on || !setting.key.starts_with(prefix)));
-    in_effect.map(|setting| Trial { wanted: text_of(&settings, setting), ..Trial::of(Kind::Setting, setting.key) }).collect()
+    in_effect.map(|setting| Preflight { wanted: text_of(&settings, setting), ..Preflight::of(Kind::Setting, setting.key) }).collect()
 }
 
 /// Checks that `settings` allow what the value `wanted` of a setting allows, on a node with this much memory. Pure.

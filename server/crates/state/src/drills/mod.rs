@@ -1,11 +1,11 @@
-//! Rehearsals. Each has a *branch*: a writable copy of a followed group at one consistent point, under a prefix. Its record outlives the branch as
+//! Drills. Each has a *branch*: a writable copy of a followed group at one consistent point, under a prefix. Its record outlives the branch as
 //! its report.
 
 mod names;
 mod report;
 
 pub use names::{is_under, prefixed, unprefixed};
-pub use report::{Activity, Assessment, Contents, Observed, TrialResult};
+pub use report::{Activity, Assessment, Contents, Observed, PreflightResult};
 
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
@@ -16,15 +16,15 @@ use std::time::Duration;
 use tandem_common::settings::catalogue::BRANCH_PREFIX;
 use tandem_common::{Error, Result};
 
-/// The prefix of a rehearsal whose request names none.
+/// The prefix of a drill whose request names none.
 pub const DEFAULT_PREFIX: &str = "rehearsal-";
 
-/// The rehearsals of a cluster.
+/// The drills of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Rehearsals {
+pub struct Drills {
     /// Those that run and those that have ended, oldest first.
-    pub all: Vec<Arc<Rehearsal>>,
+    pub all: Vec<Arc<Drill>>,
     /// The schedules, by group.
     pub schedules: BTreeMap<String, Schedule>,
     /// The prefixes of the leader of each group that forwards writes. A branch stays open when its cluster takes over.
@@ -46,7 +46,7 @@ pub struct Terms {
     pub user: Option<String>,
 }
 
-/// Rehearsals that begin by themselves.
+/// Drills that begin by themselves.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Schedule {
     /// When, in the format of a snapshot policy's schedule.
@@ -57,10 +57,10 @@ pub struct Schedule {
     pub terms: Terms,
 }
 
-/// One rehearsal.
+/// One drill.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Rehearsal {
+pub struct Drill {
     /// A random id.
     pub id: String,
     /// The group.
@@ -87,7 +87,7 @@ pub struct Rehearsal {
     pub observed: Observed,
 }
 
-/// How far a rehearsal is.
+/// How far a drill is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     /// A consistent point is being chosen.
@@ -101,7 +101,7 @@ pub enum Phase {
     Ended(Ending),
 }
 
-/// Why a rehearsal has ended.
+/// Why a drill has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ending {
     /// A request has ended it.
@@ -118,7 +118,7 @@ pub enum Ending {
     Failure,
 }
 
-impl Rehearsal {
+impl Drill {
     /// Whether it has not ended.
     pub fn is_running(&self) -> bool {
         !matches!(self.phase, Phase::Ended(_))
@@ -130,34 +130,34 @@ impl Rehearsal {
     }
 }
 
-impl Rehearsals {
-    /// Whether there is no rehearsal, no schedule and no prefix of a leader.
+impl Drills {
+    /// Whether there is no drill, no schedule and no prefix of a leader.
     pub fn is_empty(&self) -> bool {
         self.all.is_empty() && self.schedules.is_empty() && self.of_leaders.is_empty()
     }
 
-    /// Iterates over the prefixes of all rehearsals, reports and schedules.
+    /// Iterates over the prefixes of all drills, reports and schedules.
     pub fn prefixes(&self) -> impl Iterator<Item = &str> {
         let scheduled = self.schedules.values().map(|schedule| &schedule.terms);
         self.all.iter().map(|one| &one.terms).chain(scheduled).map(|terms| terms.prefix.as_str())
     }
 
-    /// Iterates over the rehearsals that have not ended.
-    pub fn running(&self) -> impl Iterator<Item = &Arc<Rehearsal>> {
+    /// Iterates over the drills that have not ended.
+    pub fn running(&self) -> impl Iterator<Item = &Arc<Drill>> {
         self.all.iter().filter(|one| one.is_running())
     }
 
-    /// Looks up a rehearsal.
+    /// Looks up a drill.
     ///
     /// # Errors
     /// `resource_not_found_exception`.
-    pub fn get(&self, id: &str) -> Result<&Arc<Rehearsal>> {
+    pub fn get(&self, id: &str) -> Result<&Arc<Drill>> {
         self.all.iter().find(|one| one.id == id).ok_or_else(|| Error::ResourceNotFound { reason: format!("no drill has the id [{id}]") })
     }
 }
 
 impl IndexMetadata {
-    /// Whether the index belongs to the branch of a rehearsal. No group, rule, policy or snapshot takes it, and no other cluster sees it.
+    /// Whether the index belongs to the branch of a drill. No group, rule, policy or snapshot takes it, and no other cluster sees it.
     pub fn is_branch(&self) -> bool {
         self.branch_prefix().is_some()
     }
@@ -169,14 +169,14 @@ impl IndexMetadata {
 }
 
 impl ClusterState {
-    /// Iterates over the indices of a rehearsal's branch.
-    pub fn branch_of<'a>(&'a self, rehearsal: &'a Rehearsal) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
-        self.indices.values().filter(move |index| rehearsal.is_running() && index.branch_prefix() == Some(rehearsal.terms.prefix.as_str()))
+    /// Iterates over the indices of a drill's branch.
+    pub fn branch_of<'a>(&'a self, drill: &'a Drill) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
+        self.indices.values().filter(move |index| drill.is_running() && index.branch_prefix() == Some(drill.terms.prefix.as_str()))
     }
 
     /// Iterates over the indices of all branches. Cheap if there are none.
     pub fn branches(&self) -> impl Iterator<Item = &Arc<IndexMetadata>> {
-        self.rehearsals.running().flat_map(|rehearsal| self.branch_of(rehearsal))
+        self.drills.running().flat_map(|drill| self.branch_of(drill))
     }
 
     /// Whether an index other than a branch has this name. A branch gives way to what replication brings.

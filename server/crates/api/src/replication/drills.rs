@@ -8,14 +8,17 @@ use tandem_macros::response;
 
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct RehearsalsJson {
-    pub rehearsals: Vec<RehearsalJson>,
-    pub schedules: Vec<RehearsalScheduleJson>,
+#[schemars(rename = "RehearsalsJson")]
+pub struct DrillsJson {
+    #[serde(rename = "rehearsals")]
+    pub drills: Vec<DrillJson>,
+    pub schedules: Vec<DrillScheduleJson>,
 }
 
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct RehearsalScheduleJson {
+#[schemars(rename = "RehearsalScheduleJson")]
+pub struct DrillScheduleJson {
     pub group: String,
     pub schedule: Value,
     pub next_at: String,
@@ -26,13 +29,14 @@ pub struct RehearsalScheduleJson {
 /// A rehearsal, and its report.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct RehearsalJson {
+#[schemars(rename = "RehearsalJson")]
+pub struct DrillJson {
     pub id: String,
     pub group: String,
     pub leader: String,
     pub prefix: String,
     /// `opening`, `open`, `ended` or `failed`.
-    pub status: RehearsalState,
+    pub status: DrillState,
     /// `request`, `ttl`, `disk`, `shard_limit` or `collision`.
     pub ended_by: Option<String>,
     /// What it waits for, or why it has ended.
@@ -74,34 +78,39 @@ pub struct WouldHaveLostJson {
     pub synchronous: Option<String>,
     pub automatic_takeover: bool,
     pub ready: bool,
-    pub problems: Vec<RehearsalProblemJson>,
+    pub problems: Vec<DrillProblemJson>,
     /// Absent if the trials had no result.
-    pub trials: Option<RehearsalTrialsJson>,
+    #[serde(rename = "trials")]
+    pub preflights: Option<DrillPreflightsJson>,
 }
 
 /// The trials of the readiness.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct RehearsalTrialsJson {
+#[schemars(rename = "RehearsalTrialsJson")]
+pub struct DrillPreflightsJson {
     pub tried_at: String,
     pub count: usize,
     /// Whether the leader has run all that it had to.
     pub compared: bool,
     /// Those that failed here and not on the leader.
-    pub failed: Vec<RehearsalFailedTrialJson>,
+    pub failed: Vec<DrillFailedPreflightJson>,
 }
 
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct RehearsalFailedTrialJson {
-    pub trial: String,
+#[schemars(rename = "RehearsalFailedTrialJson")]
+pub struct DrillFailedPreflightJson {
+    #[serde(rename = "trial")]
+    pub preflight: String,
     pub subject: String,
     pub reason: String,
 }
 
 #[response]
 #[derive(Clone, Debug, Deserialize)]
-pub struct RehearsalProblemJson {
+#[schemars(rename = "RehearsalProblemJson")]
+pub struct DrillProblemJson {
     pub kind: String,
     pub reason: String,
 }
@@ -125,7 +134,7 @@ pub struct BranchActivityJson {
 
 state_words! {
     /// The state of a rehearsal.
-    RehearsalState {
+    DrillState {
         Opening = "opening",
         Open = "open",
         Ended = "ended",

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::problem::ProblemKind;
 use tandem_api::protection::PAIR_GROUP;
-use tandem_api::replication::{BranchActivityJson, RehearsalJson, RehearsalState, RehearsalsJson, WouldHaveLostJson};
+use tandem_api::replication::{BranchActivityJson, DrillJson, DrillState, DrillsJson, WouldHaveLostJson};
 use tandem_api::text::non_negative;
 use tandem_common::Result;
 use tandem_common::wording::group_label;
@@ -40,7 +40,7 @@ impl GroupArgument {
 }
 
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum Rehearse {
+pub(crate) enum Drill {
     /// Starts a DR drill: opens a branch of the indices that this cluster follows
     Start(Terms),
     /// Deletes the branch, and shows the report
@@ -96,12 +96,12 @@ impl Terms {
     }
 }
 
-impl Rehearse {
+impl Drill {
     pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let (report_path, schedule_path) =
             (|id: &str| format!("{API}/_rehearsals/{}", segment(id)), |group: &str| Group::path(group, "_rehearsal/_schedule"));
         match self {
-            Rehearse::Start(terms) => {
+            Drill::Start(terms) => {
                 let (patient, path) = (api.within(terms.open_within + RESPONSE_MARGIN), Group::path(terms.group.name(), "_rehearsal"));
                 let opened = patient.request("POST", &path, Some(&terms.body())).await?;
                 let (mut page, end) = (report(&opened), api.command(&terms.group.end_command()));
@@ -113,23 +113,23 @@ impl Rehearse {
                 );
                 output.print(&opened, &page);
             }
-            Rehearse::End(group) => {
+            Drill::End(group) => {
                 let ended = api.request("DELETE", &Group::path(group.name(), "_rehearsal"), None).await?;
                 output.print(&ended, &report(&ended));
             }
-            Rehearse::List => {
+            Drill::List => {
                 let all = api.request("GET", &format!("{API}/_rehearsals"), None).await?;
                 output.print(&all, &overview(&all));
             }
-            Rehearse::Report { id } => {
+            Drill::Report { id } => {
                 let one = api.request("GET", &report_path(id), None).await?;
                 output.print(&one, &report(&one));
                 return Ok(trouble_if(has_trouble(&one)));
             }
-            Rehearse::Forget { id } => {
+            Drill::Forget { id } => {
                 output.print_line(&api.call("DELETE", &report_path(id), None).await?, "The report is deleted.")
             }
-            Rehearse::Schedule { terms, cron, timezone } => {
+            Drill::Schedule { terms, cron, timezone } => {
                 let mut body = terms.body();
                 body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
                 output.print_line(
@@ -137,7 +137,7 @@ impl Rehearse {
                     "The schedule is set.",
                 );
             }
-            Rehearse::Unschedule(group) => {
+            Drill::Unschedule(group) => {
                 output.print_line(&api.call("DELETE", &schedule_path(group.name()), None).await?, "The schedule is deleted.");
             }
         }
@@ -145,25 +145,25 @@ impl Rehearse {
     }
 }
 
-fn has_trouble(one: &RehearsalJson) -> bool {
-    one.status == RehearsalState::Failed
+fn has_trouble(one: &DrillJson) -> bool {
+    one.status == DrillState::Failed
         || is_unassessed(one)
         || one.would_have_lost.as_ref().is_some_and(|lost| !lost.ready)
         || one.branch.as_ref().is_some_and(|branch| branch.left_out_count > 0)
 }
 
 /// Whether a rehearsal has ended before its readiness was known.
-fn is_unassessed(one: &RehearsalJson) -> bool {
-    one.status == RehearsalState::Ended && one.would_have_lost.is_none()
+fn is_unassessed(one: &DrillJson) -> bool {
+    one.status == DrillState::Ended && one.would_have_lost.is_none()
 }
 
-fn overview(all: &RehearsalsJson) -> Page {
-    let row = |one: &RehearsalJson| {
+fn overview(all: &DrillsJson) -> Page {
+    let row = |one: &DrillJson| {
         let ended_at = one.ended_at.clone().unwrap_or_default();
         let cells = vec![one.id.clone(), one.group.clone(), one.prefix.clone(), one.status.to_string(), one.started_at.clone(), ended_at];
         (if has_trouble(one) { Tone::Warning } else { Tone::Plain }, cells)
     };
-    let (rows, mut page): (Vec<_>, _) = (all.rehearsals.iter().map(row).collect(), Page::default());
+    let (rows, mut page): (Vec<_>, _) = (all.drills.iter().map(row).collect(), Page::default());
     if rows.is_empty() {
         page.line("There has been no drill.");
     } else {
@@ -175,7 +175,7 @@ fn overview(all: &RehearsalsJson) -> Page {
     page
 }
 
-fn report(one: &RehearsalJson) -> Page {
+fn report(one: &DrillJson) -> Page {
     let mut page = Page::default();
     let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
     let subject = group_label(&one.group);
@@ -228,8 +228,8 @@ fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
         let operations = counted(non_negative(lost.lag_operations), "operation");
         page.toned(Tone::Warning, &format!("A failover would have lost {operations}, of the last {}.", millis(lost.lag_millis)));
     }
-    if let Some(trials) = &lost.trials {
-        page.line(&format!("The readiness rests on {} at {}.", counted(trials.count as u64, "preflight check"), trials.tried_at));
+    if let Some(preflights) = &lost.preflights {
+        page.line(&format!("The readiness rests on {} at {}.", counted(preflights.count as u64, "preflight check"), preflights.tried_at));
     }
     lost.problems.iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", problem.reason)));
 }

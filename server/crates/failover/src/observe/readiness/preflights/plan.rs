@@ -1,4 +1,4 @@
-//! Chooses the trials that a cluster state calls for, and tells when they must be run again. Pure.
+//! Chooses the preflight checks that a cluster state calls for, and tells when they must be run again. Pure.
 
 use crate::observe::readiness::{groups_from, leaders_of};
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use tandem_action::trials::{self, FileUsers, Kind, Trial};
+use tandem_action::preflights::{self, FileUsers, Kind, Preflight};
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_following::roles;
 use tandem_security::authentication::config::SignInConfig;
@@ -23,15 +23,15 @@ pub(crate) struct Scope {
     pub(super) group: Option<String>,
 }
 
-/// The trials of one scope.
+/// The preflight checks of one scope.
 pub(super) struct Plan {
     pub(super) scope: Scope,
     /// The `leader_cluster_role` to ask with.
     pub(super) role: String,
-    /// Whether the leader adds trials of its connections, settings and snapshots.
+    /// Whether the leader adds preflight checks of its connections, settings and snapshots.
     pub(super) is_standby: bool,
-    /// Each trial, with the name that the leader has for its subject.
-    pub(super) trials: BTreeMap<Trial, String>,
+    /// Each preflight check, with the name that the leader has for its subject.
+    pub(super) preflights: BTreeMap<Preflight, String>,
 }
 
 /// Returns the plans of all scopes.
@@ -62,15 +62,15 @@ pub(super) fn all(state: &ClusterState) -> Vec<Plan> {
 
 impl Plan {
     fn new(scope: Scope, role: String) -> Self {
-        let mut plan = Self { scope, role, is_standby: false, trials: BTreeMap::new() };
+        let mut plan = Self { scope, role, is_standby: false, preflights: BTreeMap::new() };
         plan.add(Kind::ClusterBlock, "");
         plan.add(Kind::Disk, "");
         plan
     }
 
-    /// Adds a trial whose subject has the same name on the leader.
+    /// Adds a preflight check whose subject has the same name on the leader.
     fn add(&mut self, kind: Kind, subject: &str) {
-        self.trials.insert(Trial::of(kind, subject), subject.to_owned());
+        self.preflights.insert(Preflight::of(kind, subject), subject.to_owned());
     }
 
     /// Adds the steps of a write to each open follower, and the next index of those that a data stream writes to.
@@ -80,10 +80,10 @@ impl Plan {
             let Some(there) = state.replications.get(&index.name).map(|entry| entry.leader_name()) else { continue };
             let kinds = [Kind::IndexBlock, Kind::Copies, Kind::FieldTypes, Kind::SetAside, Kind::Write];
             for kind in kinds.into_iter().chain(file_users.has(index).then_some(Kind::Analyzers)) {
-                self.trials.insert(Trial::of(kind, &index.name), there.to_owned());
+                self.preflights.insert(Preflight::of(kind, &index.name), there.to_owned());
             }
             if let Some((stream, (stream_there, _))) = state.stream_writing_to(&index.name).zip(split_backing_name(there)) {
-                self.trials.insert(Trial::of(Kind::DataStream, stream), stream_there.to_owned());
+                self.preflights.insert(Preflight::of(Kind::DataStream, stream), stream_there.to_owned());
             }
             let named = [DEFAULT_PIPELINE.get(&index.settings), FINAL_PIPELINE.get(&index.settings)];
             pipelines.extend(named.map(|id| (definitions::Kind::IngestPipeline, id)));
@@ -98,7 +98,7 @@ impl Plan {
     fn add_pipeline(&mut self, state: &ClusterState, id: &str) {
         if let Some(definition) = state.ingest_pipelines.get(id) {
             self.add(Kind::Pipeline, id);
-            trials::databases_of(definition).into_iter().for_each(|name| self.add(Kind::GeoipDatabase, name));
+            preflights::databases_of(definition).into_iter().for_each(|name| self.add(Kind::GeoipDatabase, name));
         }
     }
 
@@ -117,11 +117,11 @@ impl Plan {
         state.snapshots.repositories.keys().for_each(|name| self.add(Kind::Repository, name));
         state.notification_channels.keys().for_each(|id| self.add(Kind::Channel, id));
         for (id, policy) in &state.lifecycle.policies {
-            if !trials::destinations_of(&policy.definition).is_empty() {
+            if !preflights::destinations_of(&policy.definition).is_empty() {
                 self.add(Kind::Destination, id);
             }
         }
-        trials::sign_in_files(state).into_iter().for_each(|path| self.add(Kind::SignInFile, path));
+        preflights::sign_in_files(state).into_iter().for_each(|path| self.add(Kind::SignInFile, path));
         if let Some(config) = sign_in_config(state) {
             let config = SignInConfig::parse(config, Path::new(""));
             config.domains_with_published_keys().into_iter().for_each(|domain| self.add(Kind::SignInKeys, domain));
@@ -129,8 +129,8 @@ impl Plan {
     }
 }
 
-/// Whether the trials of one state stand for another. Mappings, consistent points and the progress of policies change all the time, and do not count.
-/// Nor do the sizes of shards, or the branch of a rehearsal.
+/// Whether the preflight checks of one state stand for another. Mappings, consistent points and the progress of policies change all the time, and do not count.
+/// Nor do the sizes of shards, or the branch of a drill.
 pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
     let is_same_index = |one: &IndexMetadata, other: &IndexMetadata| {
         let routing = tried.routing.get(&one.uuid).zip(now.routing.get(&one.uuid));
@@ -169,7 +169,7 @@ fn real_indices(state: &ClusterState) -> impl Iterator<Item = &IndexMetadata> {
 }
 
 fn real_streams(state: &ClusterState) -> impl Iterator<Item = (&String, &Arc<DataStream>)> {
-    state.data_streams.iter().filter(move |(name, _)| state.rehearsal_over(name).is_none())
+    state.data_streams.iter().filter(move |(name, _)| state.drill_over(name).is_none())
 }
 
 fn is_same<T: PartialEq>(one: &Arc<T>, other: &Arc<T>) -> bool {
@@ -188,7 +188,7 @@ mod tests {
     use tandem_state::{IndexOrigin, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 
     #[test]
-    fn a_new_pipeline_or_setting_outdates_the_trials_and_a_new_version_alone_does_not() {
+    fn a_new_pipeline_or_setting_outdates_the_preflights_and_a_new_version_alone_does_not() {
         let (tried, later) = (ClusterState::default(), || ClusterState { version: 1, ..ClusterState::default() });
         let (mut with_pipeline, mut with_setting) = (later(), later());
         with_pipeline.ingest_pipelines.insert("p".into(), Arc::new(json!({})));
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_moves_outdates_the_trials_and_its_size_does_not() {
+    fn a_copy_that_moves_outdates_the_preflights_and_its_size_does_not() {
         let index = Arc::new(IndexMetadata {
             name: "i".into(),
             uuid: IndexUuid("u".into()),

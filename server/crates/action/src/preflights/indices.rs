@@ -1,4 +1,4 @@
-//! The trials of indices: those that exist, and the next one of a template or a data stream. What many have in common is tried once.
+//! The preflight checks of indices: those that exist, and the next one of a template or a data stream. What many have in common is tried once.
 
 use super::node::missing;
 use crate::admin::awareness_balance;
@@ -42,8 +42,8 @@ impl FileUsers {
     }
 }
 
-/// Runs trials against one cluster state. All of them block.
-pub(super) struct IndexTrials<'a> {
+/// Runs preflight checks against one cluster state. All of them block.
+pub(super) struct IndexPreflights<'a> {
     state: &'a ClusterState,
     node: &'a DiscoveryNode,
     file_users: FileUsers,
@@ -52,12 +52,12 @@ pub(super) struct IndexTrials<'a> {
     placements: BTreeMap<String, Result<()>>,
 }
 
-impl<'a> IndexTrials<'a> {
+impl<'a> IndexPreflights<'a> {
     pub(super) fn new(state: &'a ClusterState, node: &'a DiscoveryNode) -> Self {
         Self { state, node, file_users: FileUsers::default(), analyzers: BTreeMap::new(), placements: BTreeMap::new() }
     }
 
-    /// Checks for blocks. A promotion lifts that of replication, and disks have a trial of their own.
+    /// Checks for blocks. A promotion lifts that of replication, and disks have a preflight check of their own.
     pub(super) fn blocks(&self, name: &str) -> Result<()> {
         let index = self.state.index(name)?;
         std::iter::once(&index.name).chain(index.aliases.keys()).try_for_each(|name| self.state.refuse_contested(name))?;

@@ -1,8 +1,8 @@
-//! Begins a rehearsal, on request or by a schedule.
+//! Begins a drill, on request or by a schedule.
 
 use super::end;
 use crate::command::Facts;
-use crate::rehearsals::{Ending, Rehearsal, Schedule, Terms};
+use crate::drills::{Ending, Drill, Schedule, Terms};
 use crate::{ClusterState, index_names};
 use std::sync::Arc;
 use tandem_common::wording::named_group;
@@ -12,10 +12,10 @@ use tandem_common::{Error, Result};
 const PREFIX_BYTES_MAX: usize = 64;
 
 pub(super) fn begin(state: &mut ClusterState, facts: &Facts, id: &str, group: &str, terms: &Terms) -> Result<()> {
-    if state.rehearsals.get(id).is_ok() {
+    if state.drills.get(id).is_ok() {
         return Ok(());
     }
-    if let Some(other) = state.rehearsals.running().find(|other| other.group == group) {
+    if let Some(other) = state.drills.running().find(|other| other.group == group) {
         let reason = format!("{} has an open drill under the prefix [{}]; end that first", named_group(group), other.terms.prefix);
         return Err(Error::named("resource_already_exists_exception", 400, reason));
     }
@@ -27,23 +27,23 @@ pub(super) fn put_schedule(state: &mut ClusterState, group: &str, schedule: Opti
     match schedule {
         Some(schedule) => {
             check(state, group, &schedule.terms)?;
-            Arc::make_mut(&mut state.rehearsals).schedules.insert(group.to_owned(), schedule.clone());
+            Arc::make_mut(&mut state.drills).schedules.insert(group.to_owned(), schedule.clone());
         }
-        None => drop(Arc::make_mut(&mut state.rehearsals).schedules.remove(group)),
+        None => drop(Arc::make_mut(&mut state.drills).schedules.remove(group)),
     }
     Ok(())
 }
 
-/// A schedule rests while this cluster leads its group or rehearses it. Any other obstacle gets a report, so that it is noticed.
+/// A schedule rests while this cluster leads its group or drills it. Any other obstacle gets a report, so that it is noticed.
 pub(super) fn run_schedule(state: &mut ClusterState, facts: &Facts, id: &str, group: &str, (due, next): (i64, i64)) -> Result<()> {
-    let schedules = &mut Arc::make_mut(&mut state.rehearsals).schedules;
+    let schedules = &mut Arc::make_mut(&mut state.drills).schedules;
     let Some(schedule) = schedules.get_mut(group).filter(|schedule| schedule.next_millis == due) else { return Ok(()) };
     schedule.next_millis = next;
     let terms = schedule.terms.clone();
     if !state.groups.contains_key(group) {
         return put_schedule(state, group, None);
     }
-    if state.followed_group(group).is_err() || state.rehearsals.running().any(|other| other.group == group) {
+    if state.followed_group(group).is_err() || state.drills.running().any(|other| other.group == group) {
         return Ok(());
     }
     let checked = check(state, group, &terms);
@@ -52,16 +52,16 @@ pub(super) fn run_schedule(state: &mut ClusterState, facts: &Facts, id: &str, gr
 }
 
 fn add(state: &mut ClusterState, facts: &Facts, id: &str, group: &str, terms: &Terms, is_scheduled: bool) -> Result<()> {
-    let rehearsal = Rehearsal {
+    let drill = Drill {
         id: id.to_owned(),
         group: group.to_owned(),
         leader: state.group(group)?.peer.name.clone(),
         terms: terms.clone(),
         is_scheduled,
         started_millis: facts.at_millis,
-        ..Rehearsal::default()
+        ..Drill::default()
     };
-    Arc::make_mut(&mut state.rehearsals).all.push(Arc::new(rehearsal));
+    Arc::make_mut(&mut state.drills).all.push(Arc::new(drill));
     Ok(())
 }
 
@@ -75,8 +75,8 @@ fn check(state: &ClusterState, group: &str, terms: &Terms) -> Result<()> {
             "[prefix] must be a valid start of an index name, without a leading dot and of at most {PREFIX_BYTES_MAX} bytes"
         )));
     }
-    let running = state.rehearsals.running().map(|other| (&other.group, &other.terms.prefix));
-    let mut others = running.chain(state.rehearsals.schedules.iter().map(|(group, schedule)| (group, &schedule.terms.prefix)));
+    let running = state.drills.running().map(|other| (&other.group, &other.terms.prefix));
+    let mut others = running.chain(state.drills.schedules.iter().map(|(group, schedule)| (group, &schedule.terms.prefix)));
     let overlapping = others.find(|(of, other)| *of != group && (other.starts_with(prefix) || prefix.starts_with(other.as_str())));
     let obstacle = match (overlapping, state.real_name_under(prefix), pattern_under(state, prefix)) {
         (Some((of, other)), ..) => format!("the prefix [{other}] of the drills of {}", named_group(of)),

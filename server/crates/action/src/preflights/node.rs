@@ -1,7 +1,7 @@
-//! Runs trials on this node: those that compute one after the other on one thread, and those that wait for something outside together.
+//! Runs preflight checks on this node: those that compute one after the other on one thread, and those that wait for something outside together.
 
-use super::indices::IndexTrials;
-use super::{Kind, NODE_LIMIT, Trial, client_cas, remote_search, settings, stored, write};
+use super::indices::IndexPreflights;
+use super::{Kind, NODE_LIMIT, Preflight, client_cas, remote_search, settings, stored, write};
 use crate::{Services, notifications};
 use serde_json::Value;
 use std::path::Path;
@@ -11,56 +11,56 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
 use tandem_common::settings::catalogue::{DATA_PATH, DISK_FLOOD, DISK_THRESHOLD};
 use tandem_common::{Context, Error, Result, outside};
-use tandem_ingest::trial::{load_database, run_pipeline};
+use tandem_ingest::preflight::{load_database, run_pipeline};
 use tandem_state::allocation::watermarks::Watermarks;
 use tandem_state::{ClusterState, DiskLevel, resolve};
 
-/// How long a trial waits for a store, a file or another cluster.
+/// How long a preflight check waits for a store, a file or another cluster.
 const OUTSIDE_LIMIT: Duration = Duration::from_secs(5);
-/// How many trials wait at once.
+/// How many preflight checks wait at once.
 const AT_ONCE: usize = 64;
 /// The longest reason. One may quote a value of a document, and is kept with the last readiness.
 const REASON_CHARS_MAX: usize = 1_000;
 
-/// Returns the trials that fail, with the reasons.
+/// Returns the preflight checks that fail, with the reasons.
 #[tandem_common::boxed]
-pub(super) async fn run(services: &Services, context: &Context, version: u64, trials: Vec<Trial>) -> Result<Vec<(Trial, String)>> {
+pub(super) async fn run(services: &Services, context: &Context, version: u64, preflights: Vec<Preflight>) -> Result<Vec<(Preflight, String)>> {
     services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(too_slow)?;
     let state = services.cluster.state();
     let (own, own_state) = (services.clone(), Arc::clone(&state));
-    let mut outcomes = blocking::run_stoppable(Lane::Requests, move || compute_all(&own, &own_state, trials)).await?;
+    let mut outcomes = blocking::run_stoppable(Lane::Requests, move || compute_all(&own, &own_state, preflights)).await?;
     let mut waiting = Vec::new();
-    for (trial, outcome) in &mut outcomes {
+    for (preflight, outcome) in &mut outcomes {
         if outcome.is_none() {
             let state: &ClusterState = &state;
             waiting.push(async move {
-                let reached = clock::timeout(OUTSIDE_LIMIT, reach(services, context, state, trial)).await;
+                let reached = clock::timeout(OUTSIDE_LIMIT, reach(services, context, state, preflight)).await;
                 *outcome = Some(reached.unwrap_or_else(|| Err(too_slow())));
             });
         }
     }
     tandem_common::join_in_batches(AT_ONCE, waiting).await;
-    Ok(outcomes.into_iter().filter_map(|(trial, outcome)| Some((trial, with_cause(&outcome?.err()?)))).collect())
+    Ok(outcomes.into_iter().filter_map(|(preflight, outcome)| Some((preflight, with_cause(&outcome?.err()?)))).collect())
 }
 
 pub(super) fn too_slow() -> Error {
     Error::Timeout { reason: "there is no answer in time".to_owned() }
 }
 
-/// The outcome of a trial; `None` while it is left to [`reach`].
+/// The outcome of a preflight check; `None` while it is left to [`reach`].
 type Outcome = Option<Result<()>>;
 
-/// Runs the trials that need only this node. It blocks.
-fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) -> Result<Vec<(Trial, Outcome)>> {
+/// Runs the preflight checks that need only this node. It blocks.
+fn compute_all(services: &Services, state: &ClusterState, preflights: Vec<Preflight>) -> Result<Vec<(Preflight, Outcome)>> {
     let (deadline, settings) = (clock::now() + NODE_LIMIT, settings::of_node(services));
-    let mut indices = IndexTrials::new(state, services.cluster.local_node());
-    let mut outcomes = Vec::with_capacity(trials.len());
-    for mut trial in trials {
+    let mut indices = IndexPreflights::new(state, services.cluster.local_node());
+    let mut outcomes = Vec::with_capacity(preflights.len());
+    for mut preflight in preflights {
         if clock::now() > deadline {
             return Err(too_slow());
         }
-        let name = trial.subject.as_str();
-        let outcome = match trial.kind {
+        let name = preflight.subject.as_str();
+        let outcome = match preflight.kind {
             Kind::ClusterBlock => Some(resolve::refuse_read_only(state)),
             Kind::Disk => Some(check_disk(services)),
             Kind::IndexBlock => Some(indices.blocks(name)),
@@ -68,18 +68,18 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::Analyzers => Some(indices.analyzers(name)),
             Kind::FieldTypes => Some(stored::field_types(services, state, name)),
             Kind::SetAside => {
-                outcomes.extend(stored::set_aside(services, state, &trial).into_iter().map(|(failed, error)| (failed, Some(Err(error)))));
+                outcomes.extend(stored::set_aside(services, state, &preflight).into_iter().map(|(failed, error)| (failed, Some(Err(error)))));
                 continue;
             }
-            Kind::Write => Some(write::run(services, state, name, &mut trial.wanted)),
+            Kind::Write => Some(write::run(services, state, name, &mut preflight.wanted)),
             Kind::Pipeline => Some(run_pipeline(&services.ingest, state, name)),
             Kind::GeoipDatabase => Some(load_database(name)),
             Kind::NewIndex => Some(indices.without_template()),
             Kind::IndexTemplate => Some(indices.of_template(name)),
             Kind::LegacyTemplate => Some(indices.of_legacy_template(name)),
             Kind::DataStream => Some(indices.of_stream(name)),
-            Kind::ClientCa => Some(client_cas::check(services, &trial.wanted)),
-            Kind::Setting => Some(settings::check(&settings, services.memory.total, name, &trial.wanted)),
+            Kind::ClientCa => Some(client_cas::check(services, &preflight.wanted)),
+            Kind::Setting => Some(settings::check(&settings, services.memory.total, name, &preflight.wanted)),
             Kind::Repository
             | Kind::Snapshots
             | Kind::Channel
@@ -89,29 +89,29 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             | Kind::Connection
             | Kind::RemoteSearch => None,
         };
-        outcomes.push((trial, outcome));
+        outcomes.push((preflight, outcome));
     }
     Ok(outcomes)
 }
 
-/// Runs a trial that waits for something outside the process.
+/// Runs a preflight check that waits for something outside the process.
 #[tandem_common::boxed]
-async fn reach(services: &Services, context: &Context, state: &ClusterState, trial: &Trial) -> Result<()> {
-    let name = trial.subject.as_str();
-    match trial.kind {
+async fn reach(services: &Services, context: &Context, state: &ClusterState, preflight: &Preflight) -> Result<()> {
+    let name = preflight.subject.as_str();
+    match preflight.kind {
         Kind::Repository | Kind::Snapshots => {
             let repository = services.repositories.get(state, name).await?;
             let catalog = repository.catalog().await?;
-            if trial.kind == Kind::Snapshots && !catalog.finished.contains(&trial.wanted) {
+            if preflight.kind == Kind::Snapshots && !catalog.finished.contains(&preflight.wanted) {
                 return Err(Error::illegal_argument("the newest is missing here, so it is another folder or bucket, or a stale copy"));
             }
             Ok(())
         }
-        Kind::Channel => notifications::trial::channel(services, name).await,
+        Kind::Channel => notifications::preflight::channel(services, name).await,
         Kind::Destination => {
             let policy = state.lifecycle.policies.get(name).ok_or_else(|| missing(name))?;
             for destination in destinations_of(&policy.definition) {
-                notifications::trial::destination(services, destination).await?;
+                notifications::preflight::destination(services, destination).await?;
             }
             Ok(())
         }
@@ -132,19 +132,19 @@ async fn reach(services: &Services, context: &Context, state: &ClusterState, tri
             // A connection of its own shows that one can be made, and leaves the figures of the one in use alone.
             let settings = state.effective_settings();
             let reached = services.remotes.try_out(state, &settings, name).await?;
-            if reached.cluster_uuid != trial.wanted {
+            if reached.cluster_uuid != preflight.wanted {
                 return Err(Error::illegal_argument(format!("it leads to another cluster here, [{}]", reached.cluster_name)));
             }
             Ok(())
         }
-        Kind::RemoteSearch => remote_search::run(services, context, name, &trial.wanted).await,
+        Kind::RemoteSearch => remote_search::run(services, context, name, &preflight.wanted).await,
         _ => Err(Error::internal("the preflight check waits for nothing")),
     }
 }
 
-/// Returns the trials that another cluster passes if its repositories have the newest snapshots of this cluster's.
+/// Returns the preflight checks that another cluster passes if its repositories have the newest snapshots of this cluster's.
 #[tandem_common::boxed]
-pub async fn of_snapshots(services: &Services, state: &ClusterState) -> Vec<Trial> {
+pub async fn of_snapshots(services: &Services, state: &ClusterState) -> Vec<Preflight> {
     let mut asked = Vec::new();
     for name in state.snapshots.repositories.keys() {
         asked.push(clock::timeout(OUTSIDE_LIMIT, of_newest_snapshot(services, state, name)));
@@ -154,10 +154,10 @@ pub async fn of_snapshots(services: &Services, state: &ClusterState) -> Vec<Tria
 
 /// A repository that cannot be read here demands nothing.
 #[tandem_common::boxed]
-async fn of_newest_snapshot(services: &Services, state: &ClusterState, name: &str) -> Option<Trial> {
+async fn of_newest_snapshot(services: &Services, state: &ClusterState, name: &str) -> Option<Preflight> {
     let repository = services.repositories.get(state, name).await.ok()?;
     let newest = repository.snapshots().await.ok()?.pop()?;
-    Some(Trial { wanted: newest.header.uuid.clone(), ..Trial::of(Kind::Snapshots, name) })
+    Some(Preflight { wanted: newest.header.uuid.clone(), ..Preflight::of(Kind::Snapshots, name) })
 }
 
 pub(super) fn missing(name: &str) -> Error {

@@ -1,11 +1,11 @@
-//! Keeps every other command from mixing a branch with real indices, and ends a rehearsal that is in the way of real ones.
+//! Keeps every other command from mixing a branch with real indices, and ends a drill that is in the way of real ones.
 
 use super::end;
 use crate::command::groups::GroupCommand;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::snapshots::SnapshotCommand;
 use crate::command::{AliasChange, Command, CreateIndex, Facts};
-use crate::rehearsals::{Ending, Phase, Rehearsal};
+use crate::drills::{Ending, Phase, Drill};
 use crate::streams::split_backing_name;
 use crate::{ClusterState, IndexOrigin};
 use std::sync::Arc;
@@ -18,10 +18,10 @@ pub(in crate::command) fn dispatch_beside_branches(command: &Command, state: &mu
         state.refuse_reserved(split_backing_name(&index.name).map_or(index.name.as_str(), |(stream, _)| stream))?;
         state.refuse_contested(&index.name)?;
     }
-    if !state.rehearsals.all.is_empty() {
+    if !state.drills.all.is_empty() {
         command.deleted_indices(state).into_iter().try_for_each(|index| state.refuse_contested(&index.name))?;
     }
-    if state.rehearsals.running().next().is_none() || matches!(command, Command::ShardStarted(_) | Command::ShardFailed(_)) {
+    if state.drills.running().next().is_none() || matches!(command, Command::ShardStarted(_) | Command::ShardFailed(_)) {
         return command.dispatch(state, facts);
     }
     refuse_mixing(command, state)?;
@@ -41,7 +41,7 @@ fn refuse_mixing(command: &Command, state: &ClusterState) -> Result<()> {
         None => Ok(()),
     };
     if let Some(index) = command.created_index() {
-        if let (IndexOrigin::Resize { uuid, .. }, None) = (&index.origin, state.rehearsal_over(&index.name)) {
+        if let (IndexOrigin::Resize { uuid, .. }, None) = (&index.origin, state.drill_over(&index.name)) {
             refuse(uuid, "be resized to a name without its prefix")?;
         }
         return check_new_index(state, index);
@@ -69,10 +69,10 @@ fn refuse_mixing(command: &Command, state: &ClusterState) -> Result<()> {
 
 fn check_new_index(state: &ClusterState, index: &CreateIndex) -> Result<()> {
     index.aliases.keys().try_for_each(|alias| check_alias(state, &index.name, alias))?;
-    let Some(rehearsal) = state.rehearsal_over(&index.name) else { return Ok(()) };
-    if rehearsal.phase == Phase::Choosing {
+    let Some(drill) = state.drill_over(&index.name) else { return Ok(()) };
+    if drill.phase == Phase::Choosing {
         return Err(Error::UnavailableShards {
-            reason: format!("the branch with the prefix [{}] is not open yet", rehearsal.terms.prefix),
+            reason: format!("the branch with the prefix [{}] is not open yet", drill.terms.prefix),
         });
     }
     let copies = index.histories.len().saturating_mul(1 + NUMBER_OF_REPLICAS.get(&index.settings) as usize);
@@ -81,7 +81,7 @@ fn check_new_index(state: &ClusterState, index: &CreateIndex) -> Result<()> {
 
 /// An alias and its index are in the same branch, or both are real.
 fn check_alias(state: &ClusterState, index: &str, alias: &str) -> Result<()> {
-    let prefix_of = |name: &str| state.rehearsal_over(name).map(|rehearsal| &rehearsal.terms.prefix);
+    let prefix_of = |name: &str| state.drill_over(name).map(|drill| &drill.terms.prefix);
     if prefix_of(index) == prefix_of(alias) {
         return Ok(());
     }
@@ -93,7 +93,7 @@ fn check_alias(state: &ClusterState, index: &str, alias: &str) -> Result<()> {
     }
 }
 
-/// Returns the rehearsals under whose prefixes a command brings a real name, each with that name. Leaders and snapshots bring names in
+/// Returns the drills under whose prefixes a command brings a real name, each with that name. Leaders and snapshots bring names in
 /// many ways, so the command is tried on a state without branches.
 fn collisions(command: &Command, state: &ClusterState, facts: &Facts) -> Vec<(String, String)> {
     let brings_names = match command {
@@ -113,29 +113,29 @@ fn collisions(command: &Command, state: &ClusterState, facts: &Facts) -> Vec<(St
         return Vec::new();
     }
     let (mut tried, mut facts) = (state.clone(), facts.clone());
-    let ended = state.rehearsals.running().try_for_each(|one| end(&mut tried, &facts, &one.id, Ending::Collision, ""));
+    let ended = state.drills.running().try_for_each(|one| end(&mut tried, &facts, &one.id, Ending::Collision, ""));
     if ended.and_then(|()| command.dispatch(&mut tried, &mut facts)).is_err() {
         return Vec::new();
     }
-    state.rehearsals.running().filter_map(|one| Some((one.id.clone(), tried.real_name_under(&one.terms.prefix)?.clone()))).collect()
+    state.drills.running().filter_map(|one| Some((one.id.clone(), tried.real_name_under(&one.terms.prefix)?.clone()))).collect()
 }
 
-/// Ends the rehearsals that have a copy on a disk that needs room, and as many as the shard limit demands, the oldest first.
+/// Ends the drills that have a copy on a disk that needs room, and as many as the shard limit demands, the oldest first.
 fn make_room(state: &mut ClusterState, facts: &Facts) -> Result<()> {
-    let running: Vec<Arc<Rehearsal>> = state.rehearsals.running().cloned().collect();
-    for rehearsal in running.iter().filter(|rehearsal| rehearsal.phase != Phase::Choosing) {
-        if let Some(node) = node_without_room(state, rehearsal) {
-            end(state, facts, &rehearsal.id, Ending::Disk, &format!("the disk of node [{node}] has reached a watermark"))?;
+    let running: Vec<Arc<Drill>> = state.drills.running().cloned().collect();
+    for drill in running.iter().filter(|drill| drill.phase != Phase::Choosing) {
+        if let Some(node) = node_without_room(state, drill) {
+            end(state, facts, &drill.id, Ending::Disk, &format!("the disk of node [{node}] has reached a watermark"))?;
         } else if state.check_shards_limit(state.branch_copies()).is_err() {
-            end(state, facts, &rehearsal.id, Ending::ShardLimit, "the real indices need its share of [cluster.max_shards_per_node]")?;
+            end(state, facts, &drill.id, Ending::ShardLimit, "the real indices need its share of [cluster.max_shards_per_node]")?;
         }
     }
     Ok(())
 }
 
-fn node_without_room(state: &ClusterState, rehearsal: &Rehearsal) -> Option<String> {
+fn node_without_room(state: &ClusterState, drill: &Drill) -> Option<String> {
     let short = Some(state.nodes_in_need_of_room()).filter(|short| !short.is_empty())?;
-    let copies = state.branch_of(rehearsal).flat_map(|index| state.shards(&index.uuid)).flatten();
+    let copies = state.branch_of(drill).flat_map(|index| state.shards(&index.uuid)).flatten();
     let node = copies.filter_map(|copy| copy.node.as_ref()).find(|node| short.contains(node))?;
     Some(state.nodes.get(node).map_or_else(|| node.to_string(), |node| node.name.clone()))
 }

@@ -27,7 +27,7 @@ enum Loss {
     Connection,
 }
 
-/// Each loss, with the trial that notices it. Another folder is an empty one, or a missing one once the standby has seen the first.
+/// Each loss, with the preflight check that notices it. Another folder is an empty one, or a missing one once the standby has seen the first.
 const LOSSES: [(Loss, &str); 14] = [
     (Loss::File(GEOIP), "geoip_database"),
     (Loss::File("words.txt"), "index_template"),
@@ -223,14 +223,14 @@ impl World {
 
 #[test]
 #[ignore = "nightly"]
-fn a_trial_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
+fn a_preflight_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
     let mut world = World::start();
-    for (loss, trial) in LOSSES {
+    for (loss, preflight) in LOSSES {
         world.take(loss);
         let names_it = |answer: &Value| {
-            answer["trials"]["failed"].as_array().is_some_and(|all| all.iter().any(|one| trial.split('|').any(|name| one["trial"] == name)))
+            answer["trials"]["failed"].as_array().is_some_and(|all| all.iter().any(|one| preflight.split('|').any(|name| one["trial"] == name)))
         };
-        let answer = world.readiness_when(trial, names_it);
+        let answer = world.readiness_when(preflight, names_it);
         assert_eq!(answer["ready"], false, "{loss:?}: {answer}");
         assert!(answer["problems"].as_array().unwrap().iter().any(|problem| problem["kind"] == "trial"), "{loss:?}: {answer}");
         world.put_back(loss);
@@ -277,10 +277,10 @@ fn a_document_of_an_index_reaches_a_processor_that_an_empty_one_does_not() {
     }
     let failures_become = |expected: Value| {
         eventually(LIMIT, &format!("the failed trials are {expected}"), || {
-            let trials = get(&west, "/_plugins/_replication/_readiness").1["leaders"][0]["trials"].clone();
+            let preflights = get(&west, "/_plugins/_replication/_readiness").1["leaders"][0]["trials"].clone();
             let failed: Value =
-                trials["failed"].as_array().into_iter().flatten().map(|one| json!([one["trial"], one["subject"]])).collect();
-            trials["compared"] == true && failed == expected
+                preflights["failed"].as_array().into_iter().flatten().map(|one| json!([one["trial"], one["subject"]])).collect();
+            preflights["compared"] == true && failed == expected
         });
     };
     failures_become(json!([["write", "route-copy"]]));

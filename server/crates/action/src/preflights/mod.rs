@@ -1,7 +1,7 @@
-//! Trials: a cluster finds out whether it can do a piece of work, without doing it. A follower and its leader run the same code, and
+//! Preflight checks: a cluster finds out whether it can do a piece of work, without doing it. A follower and its leader run the same code, and
 //! readiness compares the outcomes.
 //!
-//! A trial stores nothing, sends no message and is counted in no statistics. Each has one cause of failure if it can, so that a failure
+//! A preflight check stores nothing, sends no message and is counted in no statistics. Each has one cause of failure if it can, so that a failure
 //! that both clusters have hides no other.
 
 mod client_cas;
@@ -16,7 +16,7 @@ mod write;
 
 pub use indices::FileUsers;
 pub use node::{destinations_of, of_snapshots, sign_in_files};
-pub use tandem_ingest::trial::databases_of;
+pub use tandem_ingest::preflight::databases_of;
 pub use tandem_state::preflight::{About, Kind};
 
 use crate::Services;
@@ -29,15 +29,15 @@ use tandem_common::{Context, Error, Result};
 use tandem_state::DiscoveryNode;
 use tandem_state::preflight::Nodes;
 
-/// How long a node may take for its trials.
+/// How long a node may take for its preflight checks.
 pub const NODE_LIMIT: Duration = Duration::from_secs(20);
 
 /// One thing to try.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Trial {
+pub struct Preflight {
     /// What is tried.
     pub kind: Kind,
-    /// The name of the index, definition, file, connection or setting; empty if the trial is about the cluster.
+    /// The name of the index, definition, file, connection or setting; empty if the preflight check is about the cluster.
     pub subject: String,
     /// What the leader has there: the UUID of the cluster behind a connection, the value of a setting, or the UUID of a
     /// snapshot; for a remote search, its own UUID. A write that has failed has the id of its document here, and a failed `set_aside`
@@ -46,14 +46,14 @@ pub struct Trial {
     pub wanted: String,
 }
 
-impl Trial {
-    /// Creates a trial that needs nothing of the leader.
+impl Preflight {
+    /// Creates a preflight check that needs nothing of the leader.
     pub fn of(kind: Kind, subject: &str) -> Self {
         Self { kind, subject: subject.to_owned(), wanted: String::new() }
     }
 }
 
-/// On how many of its nodes a trial has failed.
+/// On how many of its nodes a preflight check has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Failing {
     /// On none.
@@ -64,70 +64,71 @@ pub enum Failing {
     Everywhere,
 }
 
-/// The trials that have failed, each with its extent and a reason.
-pub type Failures = BTreeMap<Trial, (Failing, String)>;
+/// The preflight checks that have failed, each with its extent and a reason.
+pub type Failures = BTreeMap<Preflight, (Failing, String)>;
 
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
 
-    /// Runs trials once the node has this version of the cluster state. Returns those that fail, with the reasons.
-    RunTrials { version: u64, trials: Vec<Trial> } -> Vec<(Trial, String)>, "Trials/Run" => "Trials/Run" {
-        node::run(services, context, version, trials).await
+    /// Runs preflight checks once the node has this version of the cluster state. Returns those that fail, with the reasons.
+    RunPreflights { version: u64, #[serde(rename = "trials")] preflights: Vec<Preflight> }
+        -> Vec<(Preflight, String)>, "Trials/Run" => "Trials/Run" {
+        node::run(services, context, version, preflights).await
     }
-    /// The trials that another node passes if its settings allow what those of this node allow.
-    GetSettingTrials -> Vec<Trial>, "Trials/Settings" => "Trials/Settings" {
-        Ok([settings::trials(services), client_cas::trials(services)].concat())
+    /// The preflight checks that another node passes if its settings allow what those of this node allow.
+    GetSettingPreflights -> Vec<Preflight>, "Trials/Settings" => "Trials/Settings" {
+        Ok([settings::preflights(services), client_cas::preflights(services)].concat())
     }
 }
 
-/// Runs trials, each on the nodes that would do its work.
+/// Runs preflight checks, each on the nodes that would do its work.
 ///
 /// # Errors
 /// A node does not finish in time.
 #[tandem_common::boxed]
-pub async fn run(services: &Services, context: &Context, trials: &[Trial]) -> Result<Failures> {
+pub async fn run(services: &Services, context: &Context, preflights: &[Preflight]) -> Result<Failures> {
     let (state, here) = (services.cluster.state(), services.cluster.local_node());
     let mut asked = Vec::new();
     for node in state.nodes.values() {
-        let trials = trials.iter().filter(|trial| trial.kind.nodes().has(node, here)).cloned().collect();
-        asked.push(ask_node(services, context, node, RunTrials { version: state.version, trials }));
+        let preflights = preflights.iter().filter(|preflight| preflight.kind.nodes().has(node, here)).cloned().collect();
+        asked.push(ask_node(services, context, node, RunPreflights { version: state.version, preflights }));
     }
     let responses = tandem_common::join_all(asked).await;
-    let mut failed: BTreeMap<Trial, (usize, &str, String)> = BTreeMap::new();
+    let mut failed: BTreeMap<Preflight, (usize, &str, String)> = BTreeMap::new();
     for (node, response) in state.nodes.values().zip(responses) {
-        for (trial, reason) in response? {
-            failed.entry(trial).or_insert((0, node.name.as_str(), reason)).0 += 1;
+        for (preflight, reason) in response? {
+            failed.entry(preflight).or_insert((0, node.name.as_str(), reason)).0 += 1;
         }
     }
     let mut failures = Failures::new();
-    for (trial, (count, node, reason)) in failed {
-        let tried_on = state.nodes.values().filter(|node| trial.kind.nodes().has(node, here)).count();
+    for (preflight, (count, node, reason)) in failed {
+        let tried_on = state.nodes.values().filter(|node| preflight.kind.nodes().has(node, here)).count();
         // Only the nodes that have a copy try these.
-        let is_partial = count < tried_on && !matches!(trial.kind, Kind::Write | Kind::FieldTypes | Kind::SetAside);
+        let is_partial = count < tried_on && !matches!(preflight.kind, Kind::Write | Kind::FieldTypes | Kind::SetAside);
         let failure = if is_partial { (Failing::Somewhere, format!("on node [{node}]: {reason}")) } else { (Failing::Everywhere, reason) };
-        failures.insert(trial, failure);
+        failures.insert(preflight, failure);
     }
     Ok(failures)
 }
 
-/// Returns the trials that another cluster passes if its settings allow what those of this cluster's nodes allow.
+/// Returns the preflight checks that another cluster passes if its settings allow what those of this cluster's nodes allow.
 ///
 /// # Errors
 /// As [`run`].
 #[tandem_common::boxed]
-pub async fn of_settings(services: &Services, context: &Context) -> Result<BTreeSet<Trial>> {
+pub async fn of_settings(services: &Services, context: &Context) -> Result<BTreeSet<Preflight>> {
     let state = services.cluster.state();
     let mut asked = Vec::new();
     for node in state.nodes.values() {
         if Nodes::Serving.has(node, services.cluster.local_node()) {
-            asked.push(ask_node(services, context, node, GetSettingTrials));
+            asked.push(ask_node(services, context, node, GetSettingPreflights));
         }
     }
-    let mut trials = BTreeSet::new();
+    let mut preflights = BTreeSet::new();
     for response in tandem_common::join_all(asked).await {
-        trials.extend(response?);
+        preflights.extend(response?);
     }
-    Ok(trials)
+    Ok(preflights)
 }
 
 /// Bounds the local node too, and names the node in an error.

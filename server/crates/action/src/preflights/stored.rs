@@ -1,6 +1,6 @@
-//! The trials of what the shard copies on this node have indexed.
+//! The preflight checks of what the shard copies on this node have indexed.
 
-use super::{Kind, Trial};
+use super::{Kind, Preflight};
 use crate::Services;
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
@@ -16,9 +16,9 @@ pub(super) fn field_types(services: &Services, state: &ClusterState, name: &str)
     Ok(())
 }
 
-/// Returns a failed trial for each copy that has set documents aside. It names the shard and the count, and fails again only where that
+/// Returns a failed preflight check for each copy that has set documents aside. It names the shard and the count, and fails again only where that
 /// shard has at least as many, so that one such document on the leader does not excuse others. It blocks.
-pub(super) fn set_aside(services: &Services, state: &ClusterState, asked: &Trial) -> Vec<(Trial, Error)> {
+pub(super) fn set_aside(services: &Services, state: &ClusterState, asked: &Preflight) -> Vec<(Preflight, Error)> {
     let seen: Option<(u32, usize)> = asked.wanted.split_once(':').and_then(|(shard, count)| shard.parse().ok().zip(count.parse().ok()));
     let mut failed = Vec::new();
     for (shard, searcher) in searchers(services, state, &asked.subject) {
@@ -30,7 +30,7 @@ pub(super) fn set_aside(services: &Services, state: &ClusterState, asked: &Trial
             _ => continue,
         };
         let error = Error::illegal_argument(format!("shard [{shard}] has set aside [{count}], which no search by a field finds"));
-        failed.push((Trial { wanted, ..Trial::of(Kind::SetAside, &asked.subject) }, error));
+        failed.push((Preflight { wanted, ..Preflight::of(Kind::SetAside, &asked.subject) }, error));
     }
     failed
 }

@@ -6,7 +6,7 @@ use tandem_common::settings::{Effect, catalogue};
 
 /// Patterns of keys, in groups that share a reason.
 const NOT_COMPARED: &[&str] = &[
-    // Another trial does the work that they decide about.
+    // Another preflight check does the work that they decide about.
     "cluster.blocks.read_only* cluster.max_shards_per_node cluster.routing.allocation.* node.attr.* node.roles node.master node.data",
     "node.ingest node.remote_cluster_client path.repo repositories.url.allowed_urls s3.client.* gcs.client.* azure.client.*",
     "notifications.webhook.allowlist cluster.remote.* transport.ssl.* plugins.security.ssl.transport.*",

@@ -1,4 +1,4 @@
-//! The trial of a write: a document of an index runs through its pipelines and its mapping again, and is not stored.
+//! The preflight check of a write: a document of an index runs through its pipelines and its mapping again, and is not stored.
 //!
 //! A stored document may fail in a pipeline that has changed it before. So the follower names the one that it has tried, and the leader
 //! tries the same.
@@ -8,7 +8,7 @@ use crate::Services;
 use tandem_common::Result;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_ingest::Metadata;
-use tandem_ingest::trial::run_pipelines;
+use tandem_ingest::preflight::run_pipelines;
 use tandem_mapping::{DocumentLimits, ParseMode};
 use tandem_state::ClusterState;
 
