@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the CI tier: format, lints, `cargo test`, the tests marked "ci", the guide's commands, and a fixed share of chaos and power cuts.
+# Runs the CI tier: format, lints, `cargo test`, the tests named ci_*, the guide's commands, and a fixed share of chaos and power cuts.
 #
 #   scripts/check.sh            everything; it changes no file
 #   scripts/check.sh --rest     everything but `cargo test`
@@ -43,7 +43,7 @@ step build build
 step "Clippy and rustdoc" nice -n 19 scripts/check/lint-rust.sh &
 lints=$!
 [[ $* == --rest ]] || step tests cargo test --locked
-step "ignored tests" scripts/check/ignored-tests.sh ci
+step "tests of the CI tier" scripts/check/tier-tests.sh ci
 step manual scripts/check/manual-check.py "${CARGO_TARGET_DIR:-target}/debug/tandem"
 step chaos scripts/check/chaos.sh --share
 wait "$lints" || die "Clippy or rustdoc failed, see above"

@@ -48,8 +48,8 @@ define advisories cargo deny --locked check advisories
 define tests cargo test --locked --no-fail-fast -- --skip "${simulations[regions]}" --skip "${simulations[model]}"
 define seeds-regions simulate regions
 define seeds-model simulate model
-define ci-tests scripts/check/ignored-tests.sh ci
-define nightly-tests scripts/check/ignored-tests.sh nightly
+define ci-tests scripts/check/tier-tests.sh ci
+define nightly-tests scripts/check/tier-tests.sh nightly
 define manual with_binary scripts/check/manual-check.py
 define chaos-cluster scripts/check/chaos.sh --cluster
 define chaos-replication scripts/check/chaos.sh --replication

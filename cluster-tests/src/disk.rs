@@ -79,9 +79,9 @@ impl Drop for SmallDisk {
 mod tests {
     use super::*;
 
+    // Needs root, for a small disk.
     #[test]
-    #[ignore = "ci: needs root, for a small disk"]
-    fn a_filled_disk_rejects_writes_until_it_is_freed() {
+    fn ci_a_filled_disk_rejects_writes_until_it_is_freed() {
         let parent = tempfile::tempdir().unwrap();
         let disk = SmallDisk::create(parent.path().join("disk"), 1).unwrap();
         let file = disk.folder().join("file");

@@ -253,9 +253,9 @@ mod tests {
         String::from_utf8_lossy(&output.stdout).contains("refused")
     }
 
+    // Needs root and iptables, for network namespaces.
     #[test]
-    #[ignore = "ci: needs root and iptables, for network namespaces"]
-    fn packets_arrive_twice_only_while_duplication_is_on() {
+    fn ci_packets_arrive_twice_only_while_duplication_is_on() {
         let network = Network::create(2).unwrap();
         let heard = || {
             network.tables(1, &["-Z"]).unwrap();
@@ -272,9 +272,9 @@ mod tests {
         assert_eq!(heard(), 1);
     }
 
+    // Needs root and iptables, for network namespaces.
     #[test]
-    #[ignore = "ci: needs root and iptables, for network namespaces"]
-    fn a_cut_is_one_way_or_both_and_heals() {
+    fn ci_a_cut_is_one_way_or_both_and_heals() {
         let network = Network::create(3).unwrap();
         assert!(hears(&network, 0, 1) && hears(&network, 1, 0));
         network.cut(0, 1, Cut::Silent, None).unwrap();

@@ -6,7 +6,7 @@
 #
 #   --small     a few scenarios, and the first and the newest format; without it, also the tarball and the Debian package
 #   --release   the static program that the packages hold
-#   TEST        part of a name with `::`, instead of the usual tests; $SCENARIOS names folders and files for scenarios::every
+#   TEST        part of a name with `::`, instead of the usual tests; $SCENARIOS names folders and files for scenarios::ci_every
 #
 # Needs Debian's gcc-aarch64-linux-gnu, libc6-dev-arm64-cross and qemu-user, and `rustup target add aarch64-unknown-linux-gnu`.
 # $CROSS_RUSTC names another compiler, $CROSS_TARGET_DIR the build directory, and $QEMU_CPU the processor.
@@ -76,10 +76,10 @@ check_packages() {
 failed=()
 if [[ ${#tests[@]} -eq 0 && -n $small ]]; then
   export SCENARIOS=${SCENARIOS:-bulk document knn scripts ccr/bootstrap.yaml ccr/failover.yaml}
-  tests=(not_a_number:: stored::data_of_the_first_format stored::rewritten scenarios::every)
+  tests=(not_a_number:: stored::data_of_the_first_format stored::rewritten scenarios::ci_every)
 elif [[ ${#tests[@]} -eq 0 ]]; then
   need dpkg-deb "the package dpkg"
-  tests=(not_a_number:: stored:: scenarios::every)
+  tests=(not_a_number:: stored:: scenarios::ci_every)
   check_packages || failed+=(packages)
 fi
 for name in "${tests[@]}"; do check_tests "$name" || failed+=("$name"); done

@@ -11,8 +11,7 @@ fn put(target: &str, body: Vec<u8>) -> Request {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_document_of_nearly_a_hundred_megabytes_is_kept_and_a_larger_body_is_refused() {
+fn ci_a_document_of_nearly_a_hundred_megabytes_is_kept_and_a_larger_body_is_refused() {
     let node = TestNode::start(NODE, "large");
     let mapping = json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"t": {"type": "keyword", "index": false, "doc_values": false}}}});
     node.must(200, "PUT", "/big", Some(&mapping));
@@ -32,8 +31,7 @@ fn a_document_of_nearly_a_hundred_megabytes_is_kept_and_a_larger_body_is_refused
 }
 
 #[test]
-#[ignore = "ci"]
-fn ten_thousand_levels_are_refused_everywhere() {
+fn ci_ten_thousand_levels_are_refused_everywhere() {
     let node = TestNode::start(NODE, "deep");
     let deep = format!("{}1{}", "{\"a\":".repeat(10_000), "}".repeat(10_000)).into_bytes();
     for (method, target) in

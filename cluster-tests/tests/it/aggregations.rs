@@ -20,8 +20,7 @@ fn scripted(request: &Value) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn ordinals_and_block_bounds_change_no_answer() {
+fn ci_ordinals_and_block_bounds_change_no_answer() {
     let node = TestNode::start(NODE, "aggregations");
     let keyword = json!({"type": "keyword"});
     let properties =
@@ -79,8 +78,7 @@ fn ordinals_and_block_bounds_change_no_answer() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_digest_reserves_no_more_memory_for_more_values() {
+fn ci_a_digest_reserves_no_more_memory_for_more_values() {
     let node = TestNode::start(NODE, "digests");
     let document = json!({"n": (0..1_000).collect::<Vec<u32>>()});
     node.bulk("i", &format!("{{\"index\":{{}}}}\n{document}\n").repeat(100)).unwrap();

@@ -190,8 +190,7 @@ fn follow_administration(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_archive_follows_writes_administration_and_a_restart() {
+fn ci_the_archive_follows_writes_administration_and_a_restart() {
     follow_administration("");
 }
 
@@ -216,8 +215,7 @@ fn a_restorable_time_has_the_writes_of_an_index_that_seldom_syncs() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_last_writes() {
+fn ci_a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_last_writes() {
     let folder = Folder::new();
     let mut node = TestNode::start_with(NODE, "flush", &[&folder.setting()]);
     let flush = |node: &TestNode| node.must(200, "POST", &format!("{ARCHIVE}/_flush"), None)["complete"] == true;
@@ -318,8 +316,7 @@ fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
+fn nightly_a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
     let folder = Folder::new();
     let node = TestNode::start_with(NODE, "away", &[&folder.setting()]);
     create(&node, "orders", 1, 0);
@@ -355,8 +352,7 @@ fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn timelines_that_are_each_shorter_than_the_retention_expire_and_none_before_its_time() {
+fn nightly_timelines_that_are_each_shorter_than_the_retention_expire_and_none_before_its_time() {
     let folder = Folder::new();
     let node = TestNode::start_with(NODE, "renewals", &[&folder.setting()]);
     create(&node, "orders", 1, 0);
@@ -384,8 +380,7 @@ fn timelines_that_are_each_shorter_than_the_retention_expire_and_none_before_its
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_next_cluster_manager_goes_on_in_the_same_timeline() {
+fn ci_the_next_cluster_manager_goes_on_in_the_same_timeline() {
     let folder = Folder::new();
     let mut cluster = TestCluster::start_with(NODE, "archive", 3, &[&folder.setting()]);
     start(cluster.any(), "1d");
@@ -404,8 +399,7 @@ fn the_next_cluster_manager_goes_on_in_the_same_timeline() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
+fn ci_a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     let folder = Folder::new();
     let [mut east, west] = ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&folder.setting()]));
     for (node, other) in [(&east, "west"), (&west, "east")] {

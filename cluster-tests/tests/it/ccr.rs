@@ -50,8 +50,7 @@ fn leases(node: &TestNode, index: &str) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn documents_written_while_the_copy_is_made_arrive_each_once_and_in_order() {
+fn nightly_documents_written_while_the_copy_is_made_arrive_each_once_and_in_order() {
     let (leader, follower) = (TestNode::start(NODE, "boot-leader"), TestNode::start(NODE, "boot-follower"));
     leader.must(200, "PUT", "/b", Some(&index("b", 3)));
     load(&leader, "b", 0, 6_000);
@@ -113,8 +112,7 @@ fn write_conflicting(node: &TestNode, index: &str, writer: usize, stop: &AtomicB
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time() {
+fn nightly_a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time() {
     let (leader, follower) = (TestNode::start(NODE, "quarrel-leader"), TestNode::start(NODE, "quarrel-follower"));
     leader.must(200, "PUT", "/q", Some(&index("q", 2)));
     load(&leader, "q", 0, 6_000);
@@ -145,8 +143,7 @@ fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time()
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_bootstrap_obeys_the_rate_limit() {
+fn ci_a_bootstrap_obeys_the_rate_limit() {
     const BYTES_PER_SECOND: f64 = 100_000.0;
     let (leader, follower) = (TestNode::start(NODE, "pace-leader"), TestNode::start(NODE, "pace-follower"));
     leader.must(200, "PUT", "/p", Some(&index("p", 4)));
@@ -166,8 +163,7 @@ fn a_bootstrap_obeys_the_rate_limit() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_document_larger_than_a_batch_is_sent_alone() {
+fn ci_a_document_larger_than_a_batch_is_sent_alone() {
     let (leader, follower) = (TestNode::start(NODE, "large-leader"), TestNode::start(NODE, "large-follower"));
     let settings = json!({"settings": {"number_of_replicas": 0}, "mappings": {"dynamic": false}});
     leader.must(200, "PUT", "/l", Some(&varied("large", settings)));
@@ -295,8 +291,7 @@ fn a_deleted_and_recreated_leader_index_is_not_followed() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_rolled_back_to_an_older_state_is_no_longer_followed() {
+fn ci_a_leader_rolled_back_to_an_older_state_is_no_longer_followed() {
     let (mut leader, follower) = (TestNode::start(NODE, "older-leader"), TestNode::start(NODE, "older-follower"));
     // This holds whether or not the leader has reused the sequence numbers that its follower has seen.
     for (index_name, written_after) in [("o1", 0), ("o2", 120)] {
@@ -338,8 +333,7 @@ fn silent_address() -> (String, TcpListener, Vec<TcpStream>) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_unreachable_leader_does_not_block_a_stop() {
+fn ci_an_unreachable_leader_does_not_block_a_stop() {
     let (leader, follower) = (TestNode::start(NODE, "silent-leader"), TestNode::start(NODE, "silent-follower"));
     leader.must(200, "PUT", "/s", Some(&index("s", 3)));
     follow(&leader, &follower, "s", "s");

@@ -63,8 +63,7 @@ fn write(urls: &[String], stop: &AtomicBool, written: &AtomicU64) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
+fn nightly_any_node_of_either_cluster_may_die_while_one_follows_the_other() {
     let mut leader = TestCluster::start(NODE, "east", 3);
     let mut follower = TestCluster::start(NODE, "west", 3);
     let index = json!({
@@ -115,8 +114,7 @@ fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_writing() {
+fn ci_a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_writing() {
     let leader = TestCluster::start(NODE, "opener-east", 1);
     let follower = TestCluster::start(NODE, "opener-west", 2);
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [leader.any().seed()]}});
@@ -153,8 +151,7 @@ fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_wr
 }
 
 #[test]
-#[ignore = "ci"]
-fn replicas_that_recover_while_their_follower_is_promoted_start() {
+fn ci_replicas_that_recover_while_their_follower_is_promoted_start() {
     let leader = TestCluster::start(NODE, "recovering-east", 1);
     let follower = TestCluster::start(NODE, "recovering-west", 2);
     let (east, west) = (leader.any(), follower.any());
@@ -251,8 +248,7 @@ fn proxy_mode_uses_only_the_proxy_and_sniff_mode_uses_the_current_nodes() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_primaries_of_both_sides_move_while_one_follows_the_other() {
+fn ci_the_primaries_of_both_sides_move_while_one_follows_the_other() {
     let leader = TestCluster::start(NODE, "moved-east", 2);
     let follower = TestCluster::start(NODE, "moved-west", 2);
     let index = json!({

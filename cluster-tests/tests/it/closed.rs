@@ -33,8 +33,7 @@ fn a_closed_index_is_green_after_a_restart_and_leaves_nothing_when_it_is_deleted
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_copies_of_a_closed_index_are_replaced_and_moved() {
+fn ci_the_copies_of_a_closed_index_are_replaced_and_moved() {
     let mut cluster = TestCluster::start(NODE, "closed", 3);
     cluster.any().must(200, "PUT", "/old", Some(&json!({"settings": {"index.unassigned.node_left.delayed_timeout": "0"}})));
     cluster.any().must(201, "PUT", "/old/_doc/1", Some(&json!({"a": 1})));
@@ -67,8 +66,7 @@ fn the_copies_of_a_closed_index_are_replaced_and_moved() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_search_that_races_with_a_close_says_that_the_index_is_closed() {
+fn ci_a_search_that_races_with_a_close_says_that_the_index_is_closed() {
     let node = TestNode::start(NODE, "racing");
     // About one round in eight has a search that finds the index open and its shard closed.
     for round in 0..30 {

@@ -45,8 +45,7 @@ fn copy_half(leader: &TestNode, follower: &TestNode, size: u64) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_bootstrap_goes_on_after_a_restart_of_the_follower() {
+fn ci_a_bootstrap_goes_on_after_a_restart_of_the_follower() {
     let [leader, mut follower] = clusters(["resume-east", "resume-west"]);
     let size = load(&leader, 0);
     let before = leader.bytes_read();
@@ -62,8 +61,7 @@ fn a_bootstrap_goes_on_after_a_restart_of_the_follower() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_bootstrap_goes_on_after_an_outage_of_the_leader() {
+fn ci_a_bootstrap_goes_on_after_an_outage_of_the_leader() {
     let [mut leader, follower] = clusters(["outage-east", "outage-west"]);
     let size = load(&leader, 0);
     copy_half(&leader, &follower, size);
@@ -84,8 +82,7 @@ fn a_bootstrap_goes_on_after_an_outage_of_the_leader() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_snapshot_reads_what_it_stores_and_a_restore_reads_it_once() {
+fn ci_a_snapshot_reads_what_it_stores_and_a_restore_reads_it_once() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "snapshots", &[&format!("path.repo={}", folder.path().display())]);
     let size = load(&node, 0);
@@ -105,8 +102,7 @@ fn a_snapshot_reads_what_it_stores_and_a_restore_reads_it_once() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_switchover_keeps_the_replicas_and_a_rejoin_reads_little() {
+fn ci_a_switchover_keeps_the_replicas_and_a_rejoin_reads_little() {
     let [mut east, west] = ["switch-east", "switch-west"].map(|name| TestCluster::start(NODE, name, 3));
     let size = load(east.any(), 1);
     for (here, there) in [(&east, &west), (&west, &east)] {
@@ -158,8 +154,7 @@ fn a_switchover_keeps_the_replicas_and_a_rejoin_reads_little() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_verification_is_a_throttled_task_with_progress_that_can_be_cancelled() {
+fn ci_a_verification_is_a_throttled_task_with_progress_that_can_be_cancelled() {
     let [leader, follower] = clusters(["verify-east", "verify-west"]);
     load(&leader, 0);
     leader.must(200, "PUT", "/shop-2", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
@@ -189,8 +184,7 @@ fn a_verification_is_a_throttled_task_with_progress_that_can_be_cancelled() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_restore_goes_on_after_an_outage_of_its_repository() {
+fn ci_a_restore_goes_on_after_an_outage_of_its_repository() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "outage", &[&format!("path.repo={}", folder.path().display())]);
     let size = load(&node, 0);

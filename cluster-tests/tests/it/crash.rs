@@ -98,8 +98,7 @@ fn check(node: &TestNode, view: &View) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn acknowledged_writes_survive_kills_and_the_follower_goes_on() {
+fn ci_acknowledged_writes_survive_kills_and_the_follower_goes_on() {
     let mut leader = TestNode::start(NODE, "crash-leader");
     let mut follower = TestNode::start(NODE, "crash-follower");
     let index =

@@ -25,8 +25,7 @@ fn assert_all_answers_are_right(options: &Options) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn no_request_fails_while_a_node_pauses_and_other_clients_give_up() {
+fn ci_no_request_fails_while_a_node_pauses_and_other_clients_give_up() {
     let mut options = options("hiccups", Fault::Hiccup, 2);
     options.load.crowd = 48;
     options.settings = &PATIENT_FAULT_DETECTION;
@@ -35,8 +34,7 @@ fn no_request_fails_while_a_node_pauses_and_other_clients_give_up() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn updates_and_searches_are_answered_rightly_while_nodes_are_killed() {
+fn ci_updates_and_searches_are_answered_rightly_while_nodes_are_killed() {
     let mut options = options("kills", Fault::KillRandom, 4);
     options.calm = Duration::from_secs(1);
     options.fault = (Duration::from_millis(500), Duration::from_secs(1));

@@ -49,8 +49,7 @@ fn assert_replaced(cluster: &TestCluster, node: usize, file: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_scrub_has_a_damaged_replica_replaced() {
+fn ci_the_scrub_has_a_damaged_replica_replaced() {
     let cluster = cluster("scrub");
     let replica = 1 - cluster.primary_of("i", 0);
     let file = damage(&cluster.nodes[replica]);

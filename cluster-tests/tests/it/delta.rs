@@ -137,8 +137,7 @@ fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
+fn ci_the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
     const DOCUMENTS: usize = 4_000;
     let (mut old, new) = (TestNode::start(NODE, "delta-old"), TestNode::start(NODE, "delta-new"));
     old.must(200, "PUT", "/o", Some(&index("o", 2, json!({}))));
@@ -208,8 +207,7 @@ fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn followers_of_an_index_resync_when_it_fails_back() {
+fn ci_followers_of_an_index_resync_when_it_fails_back() {
     const DOCUMENTS: usize = 600;
     let (mut old, new, third) = (TestNode::start(NODE, "fork-old"), TestNode::start(NODE, "fork-new"), TestNode::start(NODE, "fork-third"));
     old.must(200, "PUT", "/k", Some(&index("k", 2, json!({}))));
@@ -259,8 +257,7 @@ fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
+fn ci_a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
     let (old, new) = (TestNode::start(NODE, "halted-old"), TestNode::start(NODE, "halted-new"));
     old.must(200, "PUT", "/h", Some(&index("h", 2, json!({}))));
     write(&old, "h", 0..1_000, "first");
@@ -307,8 +304,7 @@ fn replication_onto_an_index_without_shared_history_is_refused() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
+fn nightly_a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
     const DOCUMENTS: usize = 3_000;
     let (leader, follower) = (TestNode::start(NODE, "gone-history-leader"), TestNode::start(NODE, "gone-history-follower"));
     leader.must(200, "PUT", "/g", Some(&index("g", 1, json!({"index.gc_deletes": "0s"}))));
@@ -361,8 +357,7 @@ fn await_cluster_caught_up(leader: &TestCluster, follower: &TestCluster, index: 
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
+fn nightly_the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     const DOCUMENTS: usize = 2_000;
     let (leader, mut back) = (TestCluster::start(NODE, "delta-east", 3), TestCluster::start(NODE, "delta-west", 3));
     let mut body = index("w", 2, json!({"index.unassigned.node_left.delayed_timeout": "0s"}));

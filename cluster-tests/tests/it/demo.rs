@@ -44,8 +44,7 @@ impl Drop for DevCluster {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_demo_shows_its_build_and_goes_as_it_says() {
+fn nightly_the_demo_shows_its_build_and_goes_as_it_says() {
     // A fake Cargo that reports a binary outside target/release, as with CARGO_TARGET_DIR.
     let tools = tempfile::tempdir().unwrap();
     let cargo = tools.path().join("cargo");
@@ -63,8 +62,7 @@ fn the_demo_shows_its_build_and_goes_as_it_says() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_failover_runbook_goes_as_it_says() {
+fn nightly_the_failover_runbook_goes_as_it_says() {
     let _ports = FREE_PORTS.lock();
     let (printed, errors) = run(script("failover-demo.sh").args(["--binary", NODE]), 0);
     assert!(printed.contains("[east] POST /_plugins/_replication/_bulk_start"), "{printed}");
@@ -84,8 +82,7 @@ fn no_script_uses_a_cluster_that_holds_its_port() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_second_start_of_the_dev_cluster_keeps_track_of_the_first() {
+fn ci_a_second_start_of_the_dev_cluster_keeps_track_of_the_first() {
     let _ports = FREE_PORTS.lock();
     let cluster = DevCluster(tempfile::tempdir().unwrap());
     let (addresses, _) = run(cluster.command("start").args(["--port", "free"]), 0);
@@ -127,8 +124,7 @@ fn req_reads_a_piped_body_and_leaves_other_input_alone() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn req_sends_nothing_that_a_missing_body_would_widen_to_everything() {
+fn ci_req_sends_nothing_that_a_missing_body_would_widen_to_everything() {
     let node = TestNode::start(NODE, "silent");
     let folder = tempfile::tempdir().unwrap();
     node.must(201, "PUT", "/a/_doc/1?refresh", Some(&serde_json::json!({})));

@@ -102,8 +102,7 @@ fn a_vector_is_stored_once_and_returned_wherever_it_is_asked_for() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn vectors_cross_the_link_as_floats_and_survive_a_failback_and_a_split() {
+fn ci_vectors_cross_the_link_as_floats_and_survive_a_failback_and_a_split() {
     let mut east = TestNode::start(NODE, "derived-east");
     let west = TestNode::start(NODE, "derived-west");
     east.must(200, "PUT", "/v", Some(&index_body()));
@@ -136,8 +135,7 @@ fn vectors_cross_the_link_as_floats_and_survive_a_failback_and_a_split() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn vectors_are_rounded_on_request() {
+fn ci_vectors_are_rounded_on_request() {
     let leader = TestNode::start(NODE, "rounding-leader");
     let follower = TestNode::start(NODE, "rounding-follower");
     let mut body = index_body();

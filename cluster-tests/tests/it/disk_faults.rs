@@ -73,26 +73,22 @@ fn survives(condition: DiskCondition, fault: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_with_a_stalled_disk_leaves_and_returns() {
+fn ci_a_node_with_a_stalled_disk_leaves_and_returns() {
     survives(DiskCondition::Stalled, "stalled");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_with_a_failing_disk_leaves_and_returns() {
+fn ci_a_node_with_a_failing_disk_leaves_and_returns() {
     survives(DiskCondition::Failing, "failing");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn one_completely_full_node_does_not_stop_writes() {
+fn nightly_one_completely_full_node_does_not_stop_writes() {
     survives(DiskCondition::Full, "full");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_cluster_whose_disks_are_all_slow_keeps_its_copies_and_can_elect() {
+fn nightly_a_cluster_whose_disks_are_all_slow_keeps_its_copies_and_can_elect() {
     let mut cluster = three_nodes("slow");
     let manager = cluster.manager();
     cluster.nodes.iter().for_each(|node| node.set_disk(SLOW));
@@ -107,8 +103,7 @@ fn a_cluster_whose_disks_are_all_slow_keeps_its_copies_and_can_elect() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_last_copy_on_a_stalled_disk_serves_reads() {
+fn nightly_the_last_copy_on_a_stalled_disk_serves_reads() {
     let cluster = three_nodes("last");
     cluster.any().must(200, "PUT", "/single", Some(&json!({"settings": {"number_of_replicas": 0}})));
     cluster.any().must(201, "PUT", "/single/_doc/1?refresh=true", Some(&json!({})));
@@ -121,8 +116,7 @@ fn the_last_copy_on_a_stalled_disk_serves_reads() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_single_node_outlives_the_faults_of_its_disk_and_obeys_the_settings() {
+fn ci_a_single_node_outlives_the_faults_of_its_disk_and_obeys_the_settings() {
     let mut node = TestNode::start_with(NODE, "alone", &["monitor.fs.health.healthy_timeout_threshold=1s"]);
     assert!(writes(&node, 0));
     for (round, condition) in [(1, DiskCondition::Stalled), (2, DiskCondition::Failing)] {
@@ -150,8 +144,7 @@ fn a_single_node_outlives_the_faults_of_its_disk_and_obeys_the_settings() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn both_clusters_name_the_faulty_disk_of_the_standby() {
+fn nightly_both_clusters_name_the_faulty_disk_of_the_standby() {
     let clusters = Clusters::start(|_| ());
     assert!(writes(&clusters.east, 0));
     clusters.protect("--without-standby continue --yes").ends_with(0);

@@ -66,8 +66,7 @@ fn standby_of_everything() -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "ci"]
-fn nothing_that_a_test_application_does_leaves_its_branch() {
+fn ci_nothing_that_a_test_application_does_leaves_its_branch() {
     let [east, west] = standby_of_everything();
     west.must(403, "PUT", "/.app/_doc/1", Some(&json!({})));
     west.must(400, "POST", DRILL, Some(&json!({"prefix": "ord"})));
@@ -132,8 +131,7 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_and_ends_one() {
+fn ci_a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_and_ends_one() {
     let [east, west] = clusters(["east", "west"]);
     east.must(200, "PUT", "/shop-a", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
     create(&east, "shop-b");
@@ -177,8 +175,7 @@ fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_takeover_during_a_drill_loses_nothing_and_the_former_leader_never_gets_the_branch() {
+fn ci_a_takeover_during_a_drill_loses_nothing_and_the_former_leader_never_gets_the_branch() {
     let mut regions = Regions::start();
     let [east, west] = &regions.sides;
     create(east, "shop-orders");

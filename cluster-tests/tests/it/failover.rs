@@ -34,8 +34,7 @@ fn write(urls: &[String], writer: usize, stop: &AtomicBool, count: &AtomicUsize)
 }
 
 #[test]
-#[ignore = "ci"]
-fn acknowledged_writes_survive_the_death_of_any_node() {
+fn ci_acknowledged_writes_survive_the_death_of_any_node() {
     let mut cluster = TestCluster::start(NODE, "failover", 3);
     cluster.any().must(200, "PUT", "/w", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 1}})));
     cluster.wait_for_green();
@@ -95,8 +94,7 @@ fn a_write_that_too_few_copies_would_hold_is_refused_before_it_happens() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_shuts_down_even_if_its_primaries_have_no_other_copies() {
+fn ci_a_node_shuts_down_even_if_its_primaries_have_no_other_copies() {
     let mut cluster = TestCluster::start(NODE, "asked", 3);
     // More primaries on each node than a small machine has processors.
     let index = json!({"settings": {"number_of_shards": 24, "number_of_replicas": 2}});
@@ -147,8 +145,7 @@ fn a_restarted_copy_returns_the_same_hits_immediately() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_node_without_a_quorum_serves_reads_unless_configured_not_to() {
+fn nightly_a_node_without_a_quorum_serves_reads_unless_configured_not_to() {
     let mut cluster = TestCluster::start(NODE, "alone", 3);
     cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2}})));
     cluster.wait_for_green();

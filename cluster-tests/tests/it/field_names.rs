@@ -74,8 +74,7 @@ fn assert_like_plain(node: &TestNode, preference: &str) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn every_name_is_searched_like_a_plain_one_on_every_copy_and_after_a_merge_and_a_restart() {
+fn nightly_every_name_is_searched_like_a_plain_one_on_every_copy_and_after_a_merge_and_a_restart() {
     let (cluster, mut follower) = (TestCluster::start(NODE, "names", 2), TestNode::start(NODE, "names-follower"));
     let leader = cluster.any();
     let of_all = |value: &Value| names().into_iter().chain([PLAIN.to_owned()]).map(|name| (name, value.clone())).collect::<Value>();
@@ -103,8 +102,7 @@ fn every_name_is_searched_like_a_plain_one_on_every_copy_and_after_a_merge_and_a
 }
 
 #[test]
-#[ignore = "ci"]
-fn fields_named_like_metadata_leave_it_alone() {
+fn ci_fields_named_like_metadata_leave_it_alone() {
     let node = TestNode::start(NODE, "metadata-names");
     node.must(200, "PUT", "/i", Some(&json!({"mappings": {"properties": {"n": {"type": "nested"}}}})));
     node.must(201, "PUT", "/i/_doc/kept?refresh=true", Some(&json!({"_root": "other", "_primary_term": 77, "-a": 1})));
@@ -118,8 +116,7 @@ fn fields_named_like_metadata_leave_it_alone() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_mapping_that_no_shard_could_use_is_refused() {
+fn ci_a_mapping_that_no_shard_could_use_is_refused() {
     let node = TestNode::start(NODE, "taken-names");
     let twice = json!({"properties": {"a": {"type": "search_as_you_type", "fields": {"_2gram": {"type": "keyword"}}}}});
     node.must(400, "PUT", "/i", Some(&json!({"mappings": twice})));

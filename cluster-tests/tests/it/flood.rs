@@ -72,8 +72,7 @@ fn acknowledged(answer: &str) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged() {
+fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged() {
     let limit = format!("indexing_pressure.memory.limit={WRITES_LIMIT_BYTES}b");
     let node = TestNode::start_with(NODE, "flood", &[&limit, "indices.memory.index_buffer_size=8mb"]);
     let mapping = json!({
@@ -134,8 +133,7 @@ fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged(
 const AGGREGATIONS_LIMIT_BYTES: u64 = 8 << 20;
 
 #[test]
-#[ignore = "ci"]
-fn aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_served() {
+fn ci_aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_served() {
     let limit = format!("indices.breaker.request.limit={AGGREGATIONS_LIMIT_BYTES}b");
     let node = TestNode::start_with(NODE, "aggregated", &[&limit, "indices.memory.index_buffer_size=8mb"]);
     for part in 0..4 {
@@ -180,8 +178,7 @@ fn aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_serv
 }
 
 #[test]
-#[ignore = "ci"]
-fn admin_requests_reach_a_flooded_node() {
+fn ci_admin_requests_reach_a_flooded_node() {
     let node = TestNode::start_with(NODE, "guarded", &["network.breaker.inflight_requests.limit=1kb"]);
     let big = json!({"query": {"match": {"f": "x".repeat(1000)}}});
     let refused = node.must(429, "POST", "/_search", Some(&big));

@@ -39,8 +39,7 @@ fn all_reads_that_wake_an_idle_shard_wait_for_its_refresh() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_without_its_cluster_searches_only_when_asked_for_its_own_copies() {
+fn ci_a_node_without_its_cluster_searches_only_when_asked_for_its_own_copies() {
     let mut cluster = TestCluster::start(NODE, "cut-off", 3);
     cluster.any().must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 2}})));
     cluster.wait_for_green();
@@ -57,8 +56,7 @@ fn a_node_without_its_cluster_searches_only_when_asked_for_its_own_copies() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_change_is_acknowledged_only_once_every_member_has_it() {
+fn ci_a_change_is_acknowledged_only_once_every_member_has_it() {
     let cluster = TestCluster::start_with(NODE, "slow-member", 3, &["cluster.fault_detection.follower_check.timeout=60s"]);
     cluster.any().must(200, "PUT", "/i", None);
     cluster.wait_for_green();

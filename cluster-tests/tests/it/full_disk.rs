@@ -37,8 +37,7 @@ fn assert_searchable(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_replica_whose_disk_is_too_full_to_promote_it_answers_realtime_gets() {
+fn ci_a_replica_whose_disk_is_too_full_to_promote_it_answers_realtime_gets() {
     let mut cluster = TestCluster::start(NODE, "unpromoted", 3);
     load(&cluster, "kept");
     let primary = cluster.primary_of("kept", 0);
@@ -53,9 +52,9 @@ fn a_replica_whose_disk_is_too_full_to_promote_it_answers_realtime_gets() {
     }
 }
 
+// Needs root, for a small disk.
 #[test]
-#[ignore = "ci: needs root, for a small disk"]
-fn a_replica_that_is_promoted_on_a_full_disk_serves_reads_and_heals() {
+fn ci_a_replica_that_is_promoted_on_a_full_disk_serves_reads_and_heals() {
     let plan = Plan { small_disks: 3, ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "promoted", 3, &plan);
     load(&cluster, "kept");
@@ -74,9 +73,9 @@ fn a_replica_that_is_promoted_on_a_full_disk_serves_reads_and_heals() {
     eventually(Duration::from_secs(40), "writes are taken again", || matches!(write(cluster.any(), "after"), 200 | 201));
 }
 
+// Needs root, for a small disk.
 #[test]
-#[ignore = "ci: needs root, for a small disk"]
-fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
+fn ci_a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
     let plan = Plan { small_disks: 3, ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "full", 3, &plan);
     load(&cluster, "kept");

@@ -27,8 +27,7 @@ fn restore_data(node: &mut TestNode, copied: &Path) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_restored_from_a_copy_is_refused_and_joins_once_wiped() {
+fn ci_a_node_restored_from_a_copy_is_refused_and_joins_once_wiped() {
     let mut cluster = TestCluster::start(NODE, "old-metadata", 3);
     let index = json!({"settings": {"number_of_replicas": 1, "index.unassigned.node_left.delayed_timeout": "0s"}});
     cluster.any().must(200, "PUT", "/w", Some(&index));
@@ -70,8 +69,7 @@ fn a_node_restored_from_a_copy_is_refused_and_joins_once_wiped() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_cluster_restored_from_copies_of_different_ages_forms_only_when_forced() {
+fn ci_a_cluster_restored_from_copies_of_different_ages_forms_only_when_forced() {
     let mut cluster = TestCluster::start(NODE, "refounded", 3);
     cluster.any().must(200, "PUT", "/w", Some(&json!({"settings": {"number_of_replicas": 2}})));
     cluster.any().must(201, "PUT", "/w/_doc/1", Some(&json!({"n": 1})));

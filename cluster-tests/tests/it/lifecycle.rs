@@ -27,8 +27,7 @@ fn wait_for_step(node: &TestNode, index: &str, step: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it_deletes() {
+fn ci_a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it_deletes() {
     const FIRST: &str = ".ds-logs-000001";
     let repository = tempfile::tempdir().unwrap();
     let mut cluster = TestCluster::start_with(NODE, "lifecycle", 3, &[OFTEN, &format!("path.repo={}", repository.path().display())]);
@@ -59,8 +58,7 @@ fn a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_deletion() {
+fn ci_a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_deletion() {
     let (leader, follower) = (TestNode::start(NODE, "lifecycle-leader"), TestNode::start_with(NODE, "lifecycle-follower", &[OFTEN]));
     let actions = json!([{"replica_count": {"number_of_replicas": 0}}, {"rollover": {}}]);
     let hot =
@@ -88,8 +86,7 @@ fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that_was_added() {
+fn ci_a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that_was_added() {
     let repository = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "lifecycle-restore", &[OFTEN, &format!("path.repo={}", repository.path().display())]);
     node.must(200, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": {"location": repository.path()}})));
@@ -111,8 +108,7 @@ fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_shrink_gathers_the_shards_and_spreads_them_again() {
+fn ci_a_shrink_gathers_the_shards_and_spreads_them_again() {
     let cluster = TestCluster::start_with(NODE, "lifecycle-shrink", 3, &[OFTEN]);
     let node = cluster.any();
     node.must(200, "PUT", "/wide", Some(&json!({"settings": {"number_of_shards": 4, "number_of_replicas": 1}})));
@@ -131,8 +127,7 @@ fn a_shrink_gathers_the_shards_and_spreads_them_again() {
 
 /// It waits for the next full minute.
 #[test]
-#[ignore = "nightly"]
-fn a_cron_transition_is_taken_at_its_time() {
+fn nightly_a_cron_transition_is_taken_at_its_time() {
     let node = TestNode::start_with(NODE, "lifecycle-cron", &[OFTEN]);
     let conditions = json!({"cron": {"cron": {"expression": "* * * * *", "timezone": "Europe/Berlin"}}});
     put_policy(&node, "a", &json!([{"name": "early", "transitions": [{"state_name": "due", "conditions": conditions}]}, {"name": "due"}]));

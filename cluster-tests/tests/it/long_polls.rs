@@ -31,8 +31,7 @@ async fn answer<B>(request: http::Request<B>) -> Result<http::Response<String>, 
 }
 
 #[test]
-#[ignore = "ci"]
-fn more_follower_shards_than_a_connection_has_streams_delay_no_other_call() {
+fn ci_more_follower_shards_than_a_connection_has_streams_delay_no_other_call() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let mut settings = Settings::new();

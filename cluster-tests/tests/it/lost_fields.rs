@@ -36,8 +36,7 @@ fn finds(node: &TestNode, query: &str, count: u64) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_field_that_a_rejoin_has_dropped_comes_back_with_another_type() {
+fn ci_a_field_that_a_rejoin_has_dropped_comes_back_with_another_type() {
     let (mut east, west) = forked("retyped");
     east.must(200, "PUT", "/m/_mapping", Some(&json!({"properties": {"sku": {"type": "keyword"}}})));
     east.must(201, "PUT", "/m/_doc/lost", Some(&json!({"price": 1.5, "sku": "AB"})));
@@ -68,8 +67,7 @@ fn a_field_that_a_rejoin_has_dropped_comes_back_with_another_type() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn lost_fields_aliases_and_settings_are_listed_and_brought_back() {
+fn ci_lost_fields_aliases_and_settings_are_listed_and_brought_back() {
     let (east, west) = forked("parts");
     let fields = json!({"place": {"type": "geo_point"}, "sku": {"type": "keyword"}});
     let alias = json!({"filter": {"term": {"sku": "AB-1"}}});

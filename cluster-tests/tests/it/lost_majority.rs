@@ -27,8 +27,7 @@ fn write(node: &TestNode, target: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn one_of_three_nodes_revives_the_cluster_and_old_nodes_join_only_when_detached() {
+fn ci_one_of_three_nodes_revives_the_cluster_and_old_nodes_join_only_when_detached() {
     let mut cluster = TestCluster::start_secured(NODE, "lost", 3, &[]);
     cluster.any().must(200, "PUT", "/orders", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 2}})));
     cluster.wait_for_green();
@@ -66,8 +65,7 @@ fn one_of_three_nodes_revives_the_cluster_and_old_nodes_join_only_when_detached(
 }
 
 #[test]
-#[ignore = "ci"]
-fn data_nodes_outlive_the_disk_of_the_only_cluster_manager() {
+fn ci_data_nodes_outlive_the_disk_of_the_only_cluster_manager() {
     let new_node = |(name, roles)| TestNode::new(NODE, "sole", name, vec![format!("node.roles={roles}")]);
     let mut nodes = [("manager", "cluster_manager"), ("a", "data"), ("b", "data")].map(new_node);
     let seeds = nodes.each_ref().map(TestNode::seed).join(",");
@@ -97,8 +95,7 @@ fn data_nodes_outlive_the_disk_of_the_only_cluster_manager() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_revived_cluster_is_an_old_copy_in_every_role() {
+fn nightly_a_revived_cluster_is_an_old_copy_in_every_role() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, "/orders/_doc/1");
     clusters.protect("--without-standby continue --yes").ends_with(0);
@@ -129,8 +126,7 @@ fn a_revived_cluster_is_an_old_copy_in_every_role() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_revived_leader_without_a_witness_takes_no_writes_and_can_follow() {
+fn nightly_a_revived_leader_without_a_witness_takes_no_writes_and_can_follow() {
     let mut east = TestNode::start(NODE, "east");
     let west = TestNode::start(NODE, "west");
     write(&east, "/orders/_doc/1");

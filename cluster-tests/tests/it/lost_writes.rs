@@ -141,8 +141,7 @@ fn files_of_earlier_releases_are_replayed_into_data_streams_and_other_indices() 
 }
 
 #[test]
-#[ignore = "ci"]
-fn copies_on_several_nodes_count_once_and_a_lost_node_is_named() {
+fn ci_copies_on_several_nodes_count_once_and_a_lost_node_is_named() {
     let mut cluster = TestCluster::start(NODE, "lost-copies", 3);
     cluster.nodes[0].must(200, "PUT", "/o", Some(&json!({"settings": {"number_of_replicas": 0}})));
     let operations: Vec<_> = (0..2_500).map(|n| (format!("{n:04}"), 1, Some(json!({"n": n})))).collect();
@@ -161,8 +160,7 @@ fn copies_on_several_nodes_count_once_and_a_lost_node_is_named() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_the_leader() {
+fn ci_definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_the_leader() {
     const GROUP: &str = "/_plugins/_replication/_group/standby";
     let (mut east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     let connect = |node: &TestNode, other: &TestNode| {

@@ -6,8 +6,7 @@ use std::thread;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "nightly"]
-fn a_write_obeys_the_mapping_that_was_acknowledged_before_it() {
+fn nightly_a_write_obeys_the_mapping_that_was_acknowledged_before_it() {
     let node = &TestNode::start(NODE, "mappings");
     // Updates of other indices keep the node busy, so that a shard is now and then behind the cluster state.
     thread::scope(|scope| {

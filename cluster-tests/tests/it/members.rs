@@ -64,8 +64,7 @@ fn a_node_with_shards_refuses_to_lose_the_data_role_unless_it_has_run_without_it
 }
 
 #[test]
-#[ignore = "ci"]
-fn nodes_obey_their_roles_and_may_change_their_address() {
+fn ci_nodes_obey_their_roles_and_may_change_their_address() {
     let mut cluster = TestCluster::start(NODE, "members", 5);
     wait_for_voters(&cluster, "all five vote", |voters| voters.len() == 5);
     let (data_only, manager_only, moved) = (4, 3, 2);
@@ -105,8 +104,7 @@ fn nodes_obey_their_roles_and_may_change_their_address() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
+fn ci_a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
     let (manager, node) = manager_and_data_node("hung");
     node.pause();
     manager.must(200, "GET", "/_cluster/health?wait_for_nodes=1", None);
@@ -118,8 +116,7 @@ fn a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_removed_node_finds_the_manager_that_was_elected_while_it_hung() {
+fn ci_a_removed_node_finds_the_manager_that_was_elected_while_it_hung() {
     let mut cluster = TestCluster::start(NODE, "missed", 3);
     wait_for_voters(&cluster, "all three vote", |voters| voters.len() == 3);
     let node = data_node("missed", cluster.any());

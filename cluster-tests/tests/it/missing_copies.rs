@@ -29,8 +29,7 @@ fn a_write_that_too_few_copies_hold_is_not_acknowledged() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_has_as_many_replicas_as_there_are_nodes_for_them() {
+fn ci_an_index_has_as_many_replicas_as_there_are_nodes_for_them() {
     let mut cluster = TestCluster::start(NODE, "wide", 3);
     cluster.any().must(200, "PUT", "/w", Some(&json!({"settings": {"index.auto_expand_replicas": "0-all"}})));
     let has = |cluster: &TestCluster, replicas: &str| {
@@ -62,8 +61,7 @@ fn an_index_has_as_many_replicas_as_there_are_nodes_for_them() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_search_skips_lost_shards_unless_partial_results_are_disallowed() {
+fn ci_a_search_skips_lost_shards_unless_partial_results_are_disallowed() {
     let mut cluster = TestCluster::start(NODE, "part", 3);
     cluster.any().must(200, "PUT", "/p", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
     cluster.wait_for_green();
@@ -97,8 +95,7 @@ fn a_cluster_manager_excluded_from_voting_steps_down() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_primary_that_lost_documents_is_replaced_by_a_complete_copy() {
+fn ci_a_primary_that_lost_documents_is_replaced_by_a_complete_copy() {
     let mut cluster = TestCluster::start(NODE, "lost", 2);
     cluster.any().must(200, "PUT", "/l", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 1}})));
     cluster.wait_for_green();

@@ -12,8 +12,7 @@ fn dotted(parts: usize) -> String {
 }
 
 #[test]
-#[ignore = "ci"]
-fn names_of_very_many_parts_are_refused() {
+fn ci_names_of_very_many_parts_are_refused() {
     let repositories = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "dotted", &[&format!("path.repo={}", repositories.path().display())]);
     let under = |prefix: &str, value: Value| json!({format!("{prefix}.{}", dotted(LEVELS)): value});
@@ -36,8 +35,7 @@ fn names_of_very_many_parts_are_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn long_chains_do_not_grow_the_stack() {
+fn ci_long_chains_do_not_grow_the_stack() {
     let node = TestNode::start(NODE, "chains");
     let analysis = json!({"tokenizer": "keyword", "filter": vec!["lowercase"; LEVELS], "text": "A"});
     assert_eq!(node.must(200, "POST", "/_analyze", Some(&analysis))["tokens"][0]["token"], "a");
@@ -51,8 +49,7 @@ fn long_chains_do_not_grow_the_stack() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deeply_nested_ldap_filter_is_refused() {
+fn ci_a_deeply_nested_ldap_filter_is_refused() {
     let node =
         TestNode::start_secured(NODE, "ldap-filter", &["plugins.security.unsupported.restapi.allow_securityconfig_modification=true"]);
     let filter = "(!".repeat(20_000) + "(uid={0})" + &")".repeat(20_000);
@@ -64,8 +61,7 @@ fn a_deeply_nested_ldap_filter_is_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deep_query_reaches_the_shards_of_other_nodes() {
+fn ci_a_deep_query_reaches_the_shards_of_other_nodes() {
     let cluster = TestCluster::start(NODE, "deep-query", 2);
     let node = cluster.any();
     node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));

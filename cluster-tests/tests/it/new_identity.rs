@@ -35,8 +35,7 @@ fn three_nodes_with_a_document() -> TestCluster {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
+fn ci_a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
     let (mut regions, backups) = (Regions::start(), tempfile::tempdir().unwrap());
     let repositories = format!("path.repo={}", backups.path().display());
     regions.sides[1].kill();
@@ -97,8 +96,7 @@ fn a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node() {
+fn nightly_a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node() {
     let mut original = three_nodes_with_a_document();
     let (uuid, mut nodes) = (uuid_of(original.any()), copies_of(&original.nodes, "east"));
     original.nodes.iter_mut().for_each(TestNode::kill);
@@ -132,8 +130,7 @@ fn a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node()
 }
 
 #[test]
-#[ignore = "nightly"]
-fn copies_of_nodes_neither_join_nor_disturb_their_running_original() {
+fn nightly_copies_of_nodes_neither_join_nor_disturb_their_running_original() {
     let original = three_nodes_with_a_document();
     let mut copies = copies_of(&original.nodes, "east");
     original.wait_for_nodes(3);

@@ -87,8 +87,7 @@ fn test_message(node: &TestNode, status: u16, id: &str) -> String {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_message_has_the_form_of_its_channel_and_goes_only_where_the_node_allows() {
+fn ci_a_message_has_the_form_of_its_channel_and_goes_only_where_the_node_allows() {
     let (receiver, unlisted) = (Receiver::start(), Receiver::start());
     let mut node = TestNode::start_with(NODE, "channels", &[&receiver.allowed()]);
     for (kind, key) in [("slack", "text"), ("chime", "Content"), ("microsoft_teams", "text")] {
@@ -119,8 +118,7 @@ fn a_message_has_the_form_of_its_channel_and_goes_only_where_the_node_allows() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_lifecycle_policy_sends_its_message_once_and_tells_of_its_failure() {
+fn ci_a_lifecycle_policy_sends_its_message_once_and_tells_of_its_failure() {
     let receiver = Receiver::start();
     let node = TestNode::start_with(NODE, "notifying", &[&receiver.allowed(), OFTEN]);
     channel(&node, "hook", "webhook", &json!({"url": receiver.url("/hook")}));
@@ -152,8 +150,7 @@ fn a_lifecycle_policy_sends_its_message_once_and_tells_of_its_failure() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_channels_of_events_hear_of_a_paused_follower_a_takeover_and_a_failed_snapshot() {
+fn ci_the_channels_of_events_hear_of_a_paused_follower_a_takeover_and_a_failed_snapshot() {
     let (receiver, folder) = (Receiver::start(), tempfile::tempdir().unwrap());
     let leader = TestNode::start(NODE, "events-leader");
     let node = TestNode::start_with(NODE, "events", &[&receiver.allowed(), &format!("path.repo={}", folder.path().display())]);

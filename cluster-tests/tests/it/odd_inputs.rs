@@ -122,8 +122,7 @@ fn view(node: &TestNode, index: &str, preference: &str, accepted: &Accepted) -> 
 }
 
 #[test]
-#[ignore = "nightly"]
-fn what_is_accepted_is_found_on_a_replica_and_a_follower_and_after_a_merge_a_restart_and_a_restore() {
+fn nightly_what_is_accepted_is_found_on_a_replica_and_a_follower_and_after_a_merge_a_restart_and_a_restore() {
     let backups = tempfile::tempdir().unwrap();
     let mut cluster = TestCluster::start_with(NODE, "odd", 2, &[&format!("path.repo={}", backups.path().display())]);
     let mut follower = TestNode::start(NODE, "odd-follower");

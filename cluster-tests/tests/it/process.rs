@@ -17,8 +17,7 @@ use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci"]
-fn a_node_shuts_down_gracefully_and_keeps_its_data() {
+fn ci_a_node_shuts_down_gracefully_and_keeps_its_data() {
     let mut node = TestNode::start(NODE, "orderly");
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
     let settings = json!({"persistent": {"cluster.max_shards_per_node": 500}});
@@ -53,8 +52,7 @@ fn systemd_is_notified_when_the_node_is_ready_and_when_it_stops() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_second_process_on_the_same_data_is_told_who_holds_it() {
+fn ci_a_second_process_on_the_same_data_is_told_who_holds_it() {
     let node = TestNode::start(NODE, "holder");
     let output = Command::new(NODE)
         .args(["-E", &format!("path.data={}", node.data().display()), "-E", "http.port=0", "-E", "transport.port=0"])
@@ -66,8 +64,7 @@ fn a_second_process_on_the_same_data_is_told_who_holds_it() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_unknown_setting_is_refused_with_a_suggestion() {
+fn ci_an_unknown_setting_is_refused_with_a_suggestion() {
     let output = Command::new(NODE).args(["-E", "cluster.nam=x"]).output().unwrap();
     assert!(!output.status.success());
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -75,8 +72,7 @@ fn an_unknown_setting_is_refused_with_a_suggestion() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_open_node_does_not_listen_beyond_loopback_unless_told_so() {
+fn ci_an_open_node_does_not_listen_beyond_loopback_unless_told_so() {
     let folder = tempfile::tempdir().unwrap();
     let output = Command::new(NODE)
         .args(["-E", "network.host=0.0.0.0", "-E", "http.port=0", "-E", "transport.port=0", "-E", "plugins.security.disabled=true"])
@@ -99,8 +95,7 @@ fn request_targets_are_taken_as_clients_send_them() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_started_as_root_chowns_its_data_to_its_run_as_user() {
+fn ci_a_node_started_as_root_chowns_its_data_to_its_run_as_user() {
     let mut node = TestNode::start(NODE, "run-as");
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
     node.kill();

@@ -32,8 +32,7 @@ fn wait_for_note(node: &TestNode, name: &str, bytes: usize) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_change_beyond_the_limits_is_refused_and_crashes_no_node() {
+fn ci_a_change_beyond_the_limits_is_refused_and_crashes_no_node() {
     let mut node = TestNode::start(NODE, "limits");
     let (status, error) = put_note(&node, "a", 70 << 20);
     let reason = error["reason"].as_str().unwrap();
@@ -53,8 +52,7 @@ fn a_change_beyond_the_limits_is_refused_and_crashes_no_node() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn distant_nodes_form_a_cluster_and_replace_their_manager() {
+fn ci_distant_nodes_form_a_cluster_and_replace_their_manager() {
     let mut cluster = three_nodes("far", FAR);
     cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"a": 1})));
     cluster.wait_for_green();
@@ -68,8 +66,7 @@ fn distant_nodes_form_a_cluster_and_replace_their_manager() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_large_change_reaches_distant_nodes() {
+fn ci_a_large_change_reaches_distant_nodes() {
     // A change at the size limit takes a minute in an unoptimised build.
     let bytes = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { LIMIT_BYTES - 100 } else { 10 << 20 };
     let cluster = three_nodes("large", FAR);
@@ -86,8 +83,7 @@ fn newcomer(first: &TestNode, cluster: &str, name: &str, shape: Shape) -> (TestN
 }
 
 #[test]
-#[ignore = "nightly"]
-fn raft_snapshots_and_entries_cross_a_slow_link() {
+fn nightly_raft_snapshots_and_entries_cross_a_slow_link() {
     let first = TestNode::start(NODE, "narrow");
     assert_eq!(put_note(&first, "in_the_snapshot", 1 << 20).0, 200);
     eventually(LONG, "the log is compacted", || {
@@ -102,8 +98,7 @@ fn raft_snapshots_and_entries_cross_a_slow_link() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_node_whose_log_was_purged_for_a_snapshot_that_it_lacks_rejoins() {
+fn nightly_a_node_whose_log_was_purged_for_a_snapshot_that_it_lacks_rejoins() {
     let mut cluster = TestCluster::start(NODE, "stranded", 3);
     let manager = cluster.manager();
     let victim = (manager + 1) % 3;
@@ -155,8 +150,7 @@ fn a_change_of_voters_is_completed_by_the_next_manager() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_without_a_quorum_sends_nothing_until_one_is_back() {
+fn ci_a_leader_without_a_quorum_sends_nothing_until_one_is_back() {
     let mut cluster = three_nodes("muted", NEAR);
     let manager = cluster.manager();
     let (paused, killed) = ((manager + 1) % 3, (manager + 2) % 3);

@@ -40,8 +40,7 @@ fn open_contexts(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_scroll_and_a_point_in_time_outlive_writes_merges_and_their_coordinating_node() {
+fn ci_a_scroll_and_a_point_in_time_outlive_writes_merges_and_their_coordinating_node() {
     let mut cluster = TestCluster::start(NODE, "scroll", 3);
     let manager = cluster.manager();
     cluster.nodes.swap(1, manager);

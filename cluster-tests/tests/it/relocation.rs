@@ -46,8 +46,7 @@ fn copies_on(cluster: &TestCluster, node: &str) -> usize {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_copies_of_an_excluded_node_move_away_under_writes() {
+fn ci_the_copies_of_an_excluded_node_move_away_under_writes() {
     let cluster = TestCluster::start(NODE, "move", 3);
     cluster.any().must(200, "PUT", "/r", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1}})));
     cluster.wait_for_green();
@@ -91,8 +90,7 @@ fn the_copies_of_an_excluded_node_move_away_under_writes() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_refresh_reaches_a_replica_that_is_being_moved() {
+fn nightly_a_refresh_reaches_a_replica_that_is_being_moved() {
     const MOVES: usize = 30;
     let cluster = TestCluster::start(NODE, "refresh-move", 3);
     let client = cluster.any();
@@ -121,8 +119,7 @@ fn a_refresh_reaches_a_replica_that_is_being_moved() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_started_copy_that_is_cancelled_starts_again() {
+fn ci_a_started_copy_that_is_cancelled_starts_again() {
     let cluster = TestCluster::start(NODE, "cancel", 2);
     let client = cluster.any();
     client.must(200, "PUT", "/c", Some(&json!({"settings": {"number_of_replicas": 1}})));
@@ -149,8 +146,7 @@ fn a_started_copy_that_is_cancelled_starts_again() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_member_that_wakes_up_acknowledges_no_write_on_a_primary_that_was_replaced() {
+fn nightly_a_member_that_wakes_up_acknowledges_no_write_on_a_primary_that_was_replaced() {
     let cluster = TestCluster::start(NODE, "replaced", 3);
     let manager = cluster.manager();
     let [client, old, new] = [0, 1, 2].map(|offset| &cluster.nodes[(manager + offset) % 3]);
@@ -202,8 +198,7 @@ fn has_shard_data(indices: &std::path::Path) -> bool {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_stale_copy_becomes_the_primary_only_by_hand() {
+fn nightly_a_stale_copy_becomes_the_primary_only_by_hand() {
     let mut cluster = TestCluster::start(NODE, "stale", 3);
     // The index is excluded from the third node, which only votes.
     let third = cluster.nodes[2].name().to_owned();

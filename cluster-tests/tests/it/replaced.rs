@@ -49,8 +49,7 @@ fn node_id(node: &TestNode) -> String {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
+fn ci_the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
     let mut leader = TestCluster::start(NODE, "replaced-leader", 3);
     let follower = TestNode::start(NODE, "replaced-follower");
     let index = json!({

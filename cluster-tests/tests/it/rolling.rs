@@ -8,8 +8,7 @@ use tandem_cluster_tests::rolling::restart_under_load;
 const ROUNDS: usize = 5;
 
 #[test]
-#[ignore = "nightly"]
-fn no_request_fails_while_the_nodes_are_restarted_in_turn() {
+fn nightly_no_request_fails_while_the_nodes_are_restarted_in_turn() {
     let mut cluster = TestCluster::start(NODE, "rolling", 3);
     let settings = json!({"persistent": {"cluster.max_shards_per_node": 900}, "transient": {"search.max_buckets": 900}});
     cluster.any().must(200, "PUT", "/_cluster/settings", Some(&settings));

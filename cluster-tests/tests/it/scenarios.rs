@@ -15,8 +15,7 @@ fn the_scenarios_of_documents_and_replication_pass() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn every_scenario_passes() {
+fn ci_every_scenario_passes() {
     // Emulated nodes are slow, so one pair runs alone, and `SCENARIOS` may name the folders and files that it takes.
     let (pairs, chosen) = if emulated_program().is_some() { (1, std::env::var("SCENARIOS").ok()) } else { (PAIRS, None) };
     let requests_min = if chosen.is_some() { 1 } else { 150 };
@@ -40,8 +39,7 @@ fn run_on_pairs(paths: &str, pairs: usize, requests_min: usize) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn replication_is_the_same_between_clusters_of_three() {
+fn nightly_replication_is_the_same_between_clusters_of_three() {
     let (leader, follower) = (TestCluster::start(NODE, "three-leader", 3), TestCluster::start(NODE, "three-follower", 3));
     // The nodes that get the requests are not always the cluster managers.
     let (asked, other) = (&leader.nodes[1], &follower.nodes[2]);

@@ -54,8 +54,7 @@ fn the_leader_and_the_follower_keep_the_document_count_it_and_go_on() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_that_cannot_index_what_its_leader_has_indexed_is_not_ready() {
+fn ci_a_follower_that_cannot_index_what_its_leader_has_indexed_is_not_ready() {
     let (leader, mut follower) = (TestNode::start(NODE, "indexed"), TestNode::start(NODE, "indexed-follower"));
     leader.must(
         200,

@@ -36,9 +36,9 @@ fn await_refusal(node: &TestNode, index: &str, primary: bool) {
     eventually_seen(LIMIT, &format!("[{index}] is refused for its size"), explain, is_refused);
 }
 
+// Needs root, for a small disk.
 #[test]
-#[ignore = "ci: needs root, for a small disk"]
-fn no_kind_of_copy_begins_on_a_disk_that_is_too_small_and_all_do_once_it_has_room() {
+fn ci_no_kind_of_copy_begins_on_a_disk_that_is_too_small_and_all_do_once_it_has_room() {
     let repository = tempfile::tempdir().unwrap();
     let allowed = format!("path.repo={}", repository.path().display());
     let settings =
@@ -84,9 +84,9 @@ fn no_kind_of_copy_begins_on_a_disk_that_is_too_small_and_all_do_once_it_has_roo
     });
 }
 
+// Needs root, for a small disk.
 #[test]
-#[ignore = "ci: needs root, for a small disk"]
-fn a_shrink_that_is_refused_halfway_leaves_no_files() {
+fn ci_a_shrink_that_is_refused_halfway_leaves_no_files() {
     // No poll tells the size beforehand.
     let settings = [
         "cluster.info.update.interval=1h",

@@ -26,8 +26,7 @@ fn work_on_every_shard(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn threads_do_not_grow_with_the_number_of_shards() {
+fn ci_threads_do_not_grow_with_the_number_of_shards() {
     let node = TestNode::start_with(NODE, "threads", &["node.processors=2.5"]);
     let (process, mut most) = (node.process_id().unwrap(), 0);
     std::thread::scope(|scope| {

@@ -11,8 +11,7 @@ use tandem_cluster_tests::process::{TestNode, eventually, follow};
 const LIMIT: Duration = Duration::from_secs(15);
 
 #[test]
-#[ignore = "ci"]
-fn a_large_error_of_another_node_reaches_the_client() {
+fn ci_a_large_error_of_another_node_reaches_the_client() {
     let cluster = TestCluster::start(NODE, "errors", 2);
     let index = json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"n": {"type": "long"}}}});
     cluster.any().must(200, "PUT", "/i", Some(&index));
@@ -25,9 +24,9 @@ fn a_large_error_of_another_node_reaches_the_client() {
     }
 }
 
+// Needs prlimit.
 #[test]
-#[ignore = "ci: needs prlimit"]
-fn a_node_without_file_descriptors_waits_for_one() {
+fn ci_a_node_without_file_descriptors_waits_for_one() {
     const MEASURED: Duration = Duration::from_secs(2);
     let node = TestNode::start(NODE, "handles");
     let process = node.process_id().unwrap();
@@ -45,8 +44,7 @@ fn a_node_without_file_descriptors_waits_for_one() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_that_reaches_none_of_its_seeds_says_why_and_joins_later() {
+fn ci_a_node_that_reaches_none_of_its_seeds_says_why_and_joins_later() {
     let stranger = TestNode::start(NODE, "another");
     let mut seed = TestNode::new(NODE, "seeds", "late", Vec::new());
     let mut node = TestNode::new(NODE, "seeds", "early", vec![format!("discovery.seed_hosts={},{}", seed.seed(), stranger.seed())]);

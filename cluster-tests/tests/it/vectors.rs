@@ -42,8 +42,7 @@ fn assert_recall(node: &TestNode, live: Range<u32>) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
+fn ci_a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
     let (leader, mut follower) = (TestNode::start(NODE, "vectors-leader"), TestNode::start(NODE, "vectors-follower"));
     let settings = json!({
         "number_of_replicas": 0, "refresh_interval": -1,
@@ -70,8 +69,7 @@ fn a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn all_copies_of_a_vector_are_found_before_any_other() {
+fn ci_all_copies_of_a_vector_are_found_before_any_other() {
     let node = TestNode::start(NODE, "duplicates");
     let settings = json!({"index.knn": true, "index.knn.advanced.approximate_threshold": 0});
     node.must(
@@ -99,8 +97,7 @@ fn long_vector(id: u32) -> Vec<i32> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn quantized_and_byte_fields_need_less_memory_and_find_the_nearest_vectors() {
+fn ci_quantized_and_byte_fields_need_less_memory_and_find_the_nearest_vectors() {
     let node = TestNode::start(NODE, "quantized");
     let method = json!({"name": "hnsw", "parameters": {"m": 6, "ef_construction": 20}});
     let field = |key: &str, value: &str| json!({"type": "knn_vector", "dimension": 64, "method": method, key: value});

@@ -6,8 +6,7 @@ use tandem_common::{Action, Context};
 use tandem_state::DiskLevel;
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn the_flood_stage_block_is_released_when_a_disk_empties_step_by_step() {
+async fn ci_the_flood_stage_block_is_released_when_a_disk_empties_step_by_step() {
     let door = TestDoor::configured(&[("cluster.info.update.interval", "10s")]).await;
     assert_eq!(door.with("PUT", "/a", json!({})).await.status, 200);
     for (high, flood, level, status) in

@@ -26,8 +26,7 @@ pub(crate) fn await_line(node: &TestNode, action: &str, fields: &Value) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn destruction_and_watched_reads_are_audited() {
+fn ci_destruction_and_watched_reads_are_audited() {
     const BY_QUERY: &str = "indices:data/write/delete/byquery";
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "audit", &[&format!("path.repo={}", folder.path().display())]);

@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci"]
-fn changes_pushes_and_migrations_need_more_than_the_right_to_search() {
+fn ci_changes_pushes_and_migrations_need_more_than_the_right_to_search() {
     let node = TestNode::start_secured(NODE, "changes", &[]);
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"open": 1, "secret": 2})));
     let with = |name: &str, cluster: &str, mut permission: serde_json::Value| {

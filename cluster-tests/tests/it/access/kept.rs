@@ -13,8 +13,7 @@ fn exists(node: &TestNode, target: &str) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rule_replicates_data_stream_resources_and_a_promotion_lists_missing_ones() {
+fn ci_a_rule_replicates_data_stream_resources_and_a_promotion_lists_missing_ones() {
     let (leader, follower) = (TestNode::start(NODE, "kept-leader"), TestNode::start(NODE, "kept-follower"));
     let script = json!({"script": {"lang": "painless", "source": "ctx.passes = (ctx.passes ?: 0) + 1"}});
     leader.must(200, "PUT", "/_scripts/count", Some(&script));
@@ -58,8 +57,7 @@ fn a_rule_replicates_data_stream_resources_and_a_promotion_lists_missing_ones() 
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_follower_of_a_restored_leader_reports_it_and_recovers_by_delta_resync() {
+fn ci_the_follower_of_a_restored_leader_reports_it_and_recovers_by_delta_resync() {
     let folder = tempfile::tempdir().unwrap();
     let leader = TestNode::start_with(NODE, "restored-leader", &[&format!("path.repo={}", folder.path().display())]);
     let follower = TestNode::start(NODE, "restored-follower");

@@ -7,8 +7,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci"]
-fn lost_writes_need_the_permissions_on_their_index_without_restrictions() {
+fn ci_lost_writes_need_the_permissions_on_their_index_without_restrictions() {
     let node = TestNode::start_secured(NODE, "lost-access", &[]);
     node.must(200, "PUT", "/o", Some(&json!({"mappings": {"_source": {"excludes": ["hidden"]}}})));
     for index in ["o", "other"] {

@@ -74,8 +74,7 @@ fn expired_token(node: &TestNode) -> Client {
 }
 
 #[test]
-#[ignore = "ci"]
-fn no_route_admits_or_leaks_to_an_unauthorized_caller() {
+fn ci_no_route_admits_or_leaks_to_an_unauthorized_caller() {
     let node = TestNode::start_secured(NODE, "matrix", &["plugins.security.sign_in.backoff_max=0ms"]);
     let expired = expired_token(&node);
     let created = json!({"aliases": {format!("{THERE}-alias"): {}}, "settings": {"number_of_replicas": 0}});

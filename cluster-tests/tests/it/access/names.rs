@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci"]
-fn every_alias_and_data_stream_that_a_request_creates_is_checked() {
+fn ci_every_alias_and_data_stream_that_a_request_creates_is_checked() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "names", &[&format!("path.repo={}", folder.path().display())]);
     node.must(200, "PUT", "/a-1", Some(&json!({"aliases": {"a-write": {"is_write_index": true}}})));

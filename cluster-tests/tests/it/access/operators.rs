@@ -45,8 +45,7 @@ pub(crate) fn check_roles_on_pair(east: &TestNode, west: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_restore_role_brings_an_index_back_and_cannot_read_it() {
+fn ci_the_restore_role_brings_an_index_back_and_cannot_read_it() {
     const RESTORE: &str = "cluster:admin/plugins/archive/restore";
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "restorer", &[&format!("path.repo={}", folder.path().display())]);
@@ -94,8 +93,7 @@ fn the_restore_role_brings_an_index_back_and_cannot_read_it() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stored_role_replaces_the_built_in_one_of_its_name() {
+fn ci_a_stored_role_replaces_the_built_in_one_of_its_name() {
     let node = TestNode::start_secured(NODE, "own-role", &[]);
     let role = format!("{API}/roles/tandem_monitor");
     let mona = user(&node, "mona", &["tandem_monitor"]);

@@ -66,8 +66,7 @@ impl Clusters {
 }
 
 #[test]
-#[ignore = "ci"]
-fn only_a_user_with_both_roles_can_start_and_control_a_replication() {
+fn ci_only_a_user_with_both_roles_can_start_and_control_a_replication() {
     let clusters = Clusters::start("roles");
     let Clusters { leader, follower, one } = &clusters;
     let begin =
@@ -143,8 +142,7 @@ fn only_a_user_with_both_roles_can_start_and_control_a_replication() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
+fn ci_a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
     let clusters = Clusters::start("withdrawn");
     let Clusters { leader, follower, one } = &clusters;
     let mut written = 0;
@@ -190,8 +188,7 @@ fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_does_not_join_the_alias_of_another_team() {
+fn ci_a_follower_does_not_join_the_alias_of_another_team() {
     let Clusters { leader, follower, one } = &Clusters::start("aliases");
     follower.must(200, "PUT", "/payroll", Some(&json!({"aliases": {"salaries": {}}})));
     for alias in ["salaries", "own"] {

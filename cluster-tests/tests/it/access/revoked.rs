@@ -29,8 +29,7 @@ fn a_reindex_stops_when_its_user_is_deleted_or_loses_its_role() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_policy_stops_when_its_user_is_deleted() {
+fn ci_a_policy_stops_when_its_user_is_deleted() {
     let mut node = TestNode::start_secured(NODE, "revoked-policy", &["plugins.index_state_management.check_interval=100ms"]);
     node.must(200, "PUT", "/a", None);
     let states = json!([

@@ -123,8 +123,7 @@ fn in_bodies(name: &str) -> Vec<(&'static str, String, Value)> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn no_route_shows_or_changes_the_objects_of_another_tenant() {
+fn ci_no_route_shows_or_changes_the_objects_of_another_tenant() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "tenants", &[&format!("path.repo={}", folder.path().display())]);
     let built_in = node.must(200, "GET", &format!("{API}/roles"), None);
@@ -186,8 +185,7 @@ fn no_route_shows_or_changes_the_objects_of_another_tenant() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn dashboards_finds_the_tenants_of_a_user_and_their_indices() {
+fn ci_dashboards_finds_the_tenants_of_a_user_and_their_indices() {
     let node = TestNode::start_secured(NODE, "tenancy", &[]);
     tenant(&node, "sales");
     // The role editor sends empty lists and an empty `dls`.

@@ -63,8 +63,7 @@ fn shards(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn synonyms_that_are_refreshed_during_the_copy_outlast_the_switch() {
+fn ci_synonyms_that_are_refreshed_during_the_copy_outlast_the_switch() {
     let folder = tempfile::tempdir().unwrap();
     let config = folder.path().join("opensearch.yml");
     let synonyms = folder.path().join("synonyms.txt");
@@ -166,8 +165,7 @@ fn an_index_gets_new_shards_and_a_new_analyzer_while_it_takes_writes() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn refused_and_colliding_documents_hold_back_the_switch() {
+fn ci_refused_and_colliding_documents_hold_back_the_switch() {
     let node = TestNode::start(NODE, "alter");
     send(&node, 200, "PUT", "/shop", json!({"settings": {"number_of_shards": 8}}));
     for (target, price) in [("bad", "free"), ("twin?routing=a", "1"), ("twin?routing=b", "2")] {
@@ -186,8 +184,7 @@ fn refused_and_colliding_documents_hold_back_the_switch() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn what_changes_during_the_copy_is_carried_over_a_restart() {
+fn ci_what_changes_during_the_copy_is_carried_over_a_restart() {
     let mut node = TestNode::start(NODE, "alter");
     for name in ["own", "copy"] {
         send(
@@ -227,8 +224,7 @@ fn what_changes_during_the_copy_is_carried_over_a_restart() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn blockers_show_in_the_plan_and_a_cancelled_run_leaves_nothing() {
+fn ci_blockers_show_in_the_plan_and_a_cancelled_run_leaves_nothing() {
     let node = TestNode::start(NODE, "alter");
     fill(&node, 200);
     send(&node, 200, "PUT", "/bare", json!({"mappings": {"_source": {"enabled": false}}}));
@@ -255,8 +251,7 @@ fn blockers_show_in_the_plan_and_a_cancelled_run_leaves_nothing() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn only_an_administrator_changes_the_mapping_under_a_document_rule() {
+fn ci_only_an_administrator_changes_the_mapping_under_a_document_rule() {
     let node = TestNode::start_secured(NODE, "alter", &[]);
     fill(&node, 20);
     let [owner, reader] = [("owner", None), ("reader", Some(r#"{"ids": {"values": ["1"]}}"#))].map(|(name, rule)| {
@@ -284,8 +279,7 @@ fn only_an_administrator_changes_the_mapping_under_a_document_rule() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_run_outlives_its_cluster_manager_and_no_node_fails_a_request() {
+fn ci_a_run_outlives_its_cluster_manager_and_no_node_fails_a_request() {
     let mut cluster = TestCluster::start(NODE, "alter", 3);
     fill(cluster.any(), 300);
     cluster.wait_for_green();
@@ -306,8 +300,7 @@ fn a_run_outlives_its_cluster_manager_and_no_node_fails_a_request() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn the_switch_waits_for_a_delete_by_query_and_for_a_hold_that_is_long_enough() {
+fn ci_the_switch_waits_for_a_delete_by_query_and_for_a_hold_that_is_long_enough() {
     let node = TestNode::start(NODE, "alter");
     fill(&node, 200);
     let slowly = "/shop/_delete_by_query?wait_for_completion=false&conflicts=proceed&scroll_size=50&requests_per_second=1";
@@ -323,8 +316,7 @@ fn the_switch_waits_for_a_delete_by_query_and_for_a_hold_that_is_long_enough() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_missing_pipeline_is_awaited_and_one_that_would_run_twice_fails_the_run() {
+fn ci_a_missing_pipeline_is_awaited_and_one_that_would_run_twice_fails_the_run() {
     let node = TestNode::start(NODE, "alter");
     fill(&node, 200);
     let pipeline = json!({"processors": [{"set": {"field": "size", "value": "large"}}]});
@@ -345,8 +337,7 @@ fn a_missing_pipeline_is_awaited_and_one_that_would_run_twice_fails_the_run() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn the_refused_documents_of_a_deleted_index_are_not_shown() {
+fn ci_the_refused_documents_of_a_deleted_index_are_not_shown() {
     let node = TestNode::start(NODE, "alter");
     for code in ["1", "secret"] {
         send(&node, 201, "PUT", &format!("/shop/_doc/{code}?refresh"), json!({"code": code}));

@@ -28,8 +28,7 @@ fn finish(node: &TestNode, name: &str) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_indices_of_a_pattern_are_altered_in_turn_through_a_restart() {
+fn ci_the_indices_of_a_pattern_are_altered_in_turn_through_a_restart() {
     let mut node = TestNode::start(NODE, "alter-pattern");
     add_index(&node, "logs-1", "long", json!({"logs": {"is_write_index": true}}));
     for (name, kind) in [("logs-2", "long"), ("logs-3", "keyword"), ("logs-4", "long"), ("logs-5", "long")] {
@@ -68,8 +67,7 @@ fn the_indices_of_a_pattern_are_altered_in_turn_through_a_restart() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_alter_of_a_data_stream_is_cancelled_and_taken_up_again() {
+fn ci_the_alter_of_a_data_stream_is_cancelled_and_taken_up_again() {
     let node = TestNode::start(NODE, "alter-stream");
     let template = json!({"index_patterns": ["events"], "data_stream": {}, "template": {"mappings": typed("long")}});
     send(&node, 200, "PUT", "/_index_template/events", template);
@@ -93,8 +91,7 @@ fn the_alter_of_a_data_stream_is_cancelled_and_taken_up_again() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_request_that_is_repeated_after_a_cancellation_runs_its_pipeline_once() {
+fn ci_a_request_that_is_repeated_after_a_cancellation_runs_its_pipeline_once() {
     let node = TestNode::start(NODE, "alter-pipeline-once");
     send(&node, 200, "PUT", "/_ingest/pipeline/next", json!({"processors": [{"script": {"source": "ctx.status += 1"}}]}));
     add_index(&node, "logs-1", "long", json!({}));

@@ -18,8 +18,7 @@ fn protected() -> Clusters {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_standby_switches_with_its_leader_and_stays_ready() {
+fn ci_a_standby_switches_with_its_leader_and_stays_ready() {
     let clusters = protected();
     let Clusters { east, west, .. } = &clusters;
     let traffic = [Traffic::start(east.client(), "e", 300), Traffic::start(west.client(), "w", 300)];
@@ -49,8 +48,7 @@ fn a_standby_switches_with_its_leader_and_stays_ready() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_failover_abandons_the_run_and_keeps_the_old_index() {
+fn ci_a_failover_abandons_the_run_and_keeps_the_old_index() {
     let mut clusters = protected();
     start_slowly(&clusters.east, json!({"shards": 2}));
     wait_until_ready(&clusters.west.client());
@@ -79,8 +77,7 @@ fn alter_under_delay(east: &TestNode, west: &TestNode, delay: &str) {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_delayed_group_promotes_the_new_index_by_its_name() {
+fn ci_a_delayed_group_promotes_the_new_index_by_its_name() {
     for target in ["received", "moment", "before_deletion_of"] {
         let [east, west] = clusters(["east", "west"]);
         alter_under_delay(&east, &west, "1h");
@@ -113,8 +110,7 @@ fn a_delayed_group_promotes_the_new_index_by_its_name() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_delayed_group_switches_after_its_delay_or_at_its_promotion() {
+fn ci_a_delayed_group_switches_after_its_delay_or_at_its_promotion() {
     for delay in ["3s", "1h"] {
         let [east, west] = clusters(["east", "west"]);
         alter_under_delay(&east, &west, delay);
@@ -132,8 +128,7 @@ fn a_delayed_group_switches_after_its_delay_or_at_its_promotion() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_follower_outside_a_group_is_left_only_on_request() {
+fn ci_a_follower_outside_a_group_is_left_only_on_request() {
     let [east, west] = clusters(["east", "west"]);
     fill(&east, 20);
     follow(&east, &west, "shop", "shop");
@@ -148,8 +143,7 @@ fn a_follower_outside_a_group_is_left_only_on_request() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn the_archive_restores_one_index_at_any_time() {
+fn ci_the_archive_restores_one_index_at_any_time() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "alter", &[&format!("path.repo={}", folder.path().display())]);
     send(&node, 200, "PUT", "/_snapshot/r", json!({"type": "fs", "settings": {"location": folder.path()}}));

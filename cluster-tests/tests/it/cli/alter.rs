@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci: slow"]
-fn an_alter_is_planned_throttled_cancelled_and_finished() {
+fn ci_an_alter_is_planned_throttled_cancelled_and_finished() {
     let node = TestNode::start(NODE, "alter");
     node.must(201, "PUT", "/orders/_doc/good", Some(&json!({"total": "12"})));
     node.must(201, "PUT", "/orders/_doc/odd-one?refresh=true", Some(&json!({"total": "twelve"})));

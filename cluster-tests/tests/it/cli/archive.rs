@@ -87,8 +87,7 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_check_names_a_damaged_or_missing_object_until_the_advice_is_followed() {
+fn ci_a_check_names_a_damaged_or_missing_object_until_the_advice_is_followed() {
     let folder = tempfile::tempdir().unwrap();
     let node = with_vault(TestNode::start_with(NODE, "checked", &[&format!("path.repo={}", folder.path().display())]));
     node.must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));

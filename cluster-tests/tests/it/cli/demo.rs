@@ -53,8 +53,7 @@ fn count(cluster: &Client) -> u64 {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
+fn ci_the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
     let (place, port) = (Place(tempfile::tempdir().unwrap()), free_block());
     let state = place.demo(&format!("--background --json --orders 100 --port {port}")).ends_with(0).json();
     let (west_url, pids) = (state["clusters"][1]["url"].as_str().unwrap(), node_pids(&state));
@@ -88,8 +87,7 @@ fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn in_the_protected_demo_west_takes_over_by_itself() {
+fn ci_in_the_protected_demo_west_takes_over_by_itself() {
     let place = Place(tempfile::tempdir().unwrap());
     let state = place.demo(&format!("--protected --background --json --orders 100 --port {}", free_block())).ends_with(0).json();
     let (west, control) = (client(&state["clusters"][1]["url"]), client(&state["control"]));

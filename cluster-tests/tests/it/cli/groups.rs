@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
+fn ci_a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
     let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     for index in ["shop-a", "shop-b"] {
         east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
@@ -68,8 +67,7 @@ fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn what_was_promoted_with_all_fails_back_with_all_and_a_group_stays_a_group() {
+fn ci_what_was_promoted_with_all_fails_back_with_all_and_a_group_stays_a_group() {
     const GROUPS: &str = "/_plugins/_replication/_group";
     let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     at(&west, &format!("remote add east {}", east.seed())).ends_with(0);

@@ -10,8 +10,7 @@ use std::process::{Command, Stdio};
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
+fn ci_files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     let (node, folder) = (TestNode::start(NODE, "load"), tempfile::tempdir().unwrap());
     let path = |name: &str| folder.path().join(name).display().to_string();
     let rows: String = (0..50).map(|n| format!("{n};{n},5;01/02/2024;10.0.0.{n}\r\n")).collect();
@@ -161,8 +160,7 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_load_ends_at_ctrl_c_with_the_answer_to_its_last_request_and_can_go_on() {
+fn ci_a_load_ends_at_ctrl_c_with_the_answer_to_its_last_request_and_can_go_on() {
     let node = TestNode::start(NODE, "interrupt");
     interrupt(&node, "a.json b.json", "stopped before line 1 of b.json", "1 row loaded");
     node.must(200, "DELETE", "/stuck", None);
@@ -198,8 +196,7 @@ fn interrupt(node: &TestNode, files: &str, end: &str, rest: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_load_stops_at_its_limits_and_names_the_way_out() {
+fn ci_a_load_stops_at_its_limits_and_names_the_way_out() {
     let node = TestNode::start(NODE, "limits");
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("file").display().to_string();

@@ -8,8 +8,7 @@ use std::process::Stdio;
 use tandem_cluster_tests::process::{TestNode, eventually, free_port};
 
 #[test]
-#[ignore = "ci"]
-fn the_doctor_finds_problems_and_its_commands_fix_them() {
+fn ci_the_doctor_finds_problems_and_its_commands_fix_them() {
     let mut node = TestNode::start(NODE, "patient");
     node.must(200, "PUT", "/it's", None);
     node.must(200, "PUT", "/it's/_block/write", None);
@@ -42,8 +41,7 @@ fn the_doctor_finds_problems_and_its_commands_fix_them() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_without_a_quorum_reports_what_it_waits_for() {
+fn ci_a_node_without_a_quorum_reports_what_it_waits_for() {
     let seeds = format!("discovery.seed_hosts=127.0.0.1:{}", free_port());
     let mut node = TestNode::new(NODE, "alone", "a", vec![seeds, "cluster.initial_cluster_manager_nodes=a,b,c".to_owned()]);
     node.spawn();
@@ -53,8 +51,7 @@ fn a_node_without_a_quorum_reports_what_it_waits_for() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn text_from_the_server_is_escaped_and_a_watch_ends_with_its_reader() {
+fn ci_text_from_the_server_is_escaped_and_a_watch_ends_with_its_reader() {
     let node = TestNode::start(NODE, "escapes");
     node.must(200, "PUT", "/_index_template/t", Some(&json!({"index_patterns": ["a\u{1b}[2j\u{9b}\nforged"]})));
     let printed = at(&node, "cat templates t -c index_patterns").ends_with(0).printed;
@@ -82,8 +79,7 @@ fn every_command_has_a_man_page_and_shell_completion() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_doctor_finds_a_multi_field_that_copy_to_has_not_filled() {
+fn ci_the_doctor_finds_a_multi_field_that_copy_to_has_not_filled() {
     let node = TestNode::start(NODE, "unfilled");
     let mapping = |all| json!({"properties": {"title": {"type": "text", "copy_to": "all"}, "all": all}});
     node.must(200, "PUT", "/pages", Some(&json!({"mappings": mapping(json!({"type": "text"}))})));
@@ -95,8 +91,7 @@ fn the_doctor_finds_a_multi_field_that_copy_to_has_not_filled() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn notes_change_no_exit_code() {
+fn ci_notes_change_no_exit_code() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "noted", &[&format!("path.repo={}", folder.path().display())]);
     // The disk and the limits of this machine may be findings.

@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci"]
-fn a_snapshot_is_taken_restored_and_deleted() {
+fn ci_a_snapshot_is_taken_restored_and_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "saved", &[&format!("path.repo={}", folder.path().display())]);
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));

@@ -41,8 +41,7 @@ fn set(node: &TestNode, settings: &Value) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that() {
+fn ci_the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     let Clusters { east, west, .. } = &clusters;
@@ -104,9 +103,9 @@ fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, 
     east.must(200, "GET", "/pages/_doc/1", None);
 }
 
+// Needs script of util-linux for a terminal.
 #[test]
-#[ignore = "ci: needs script of util-linux for a terminal"]
-fn a_destructive_remedy_states_its_cost_and_asks_only_on_a_terminal() {
+fn ci_a_destructive_remedy_states_its_cost_and_asks_only_on_a_terminal() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&format!("path.repo={}", folder.path().display())]));
     at(&east, "snapshot repositories add vault vault").ends_with(0);

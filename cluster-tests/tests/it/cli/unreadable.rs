@@ -34,8 +34,7 @@ fn with_response(words: &str, route: &str, response: &(u16, Value)) -> Ran {
 }
 
 #[test]
-#[ignore = "ci"]
-fn replication_that_cannot_be_read_is_not_healthy_unless_a_permission_is_lacking() {
+fn ci_replication_that_cannot_be_read_is_not_healthy_unless_a_permission_is_lacking() {
     let error = json!({"error": {"type": "exception", "reason": "no"}});
     for route in ["_replication/_status", "_followers", "_group", "_promotions", "_protection"] {
         for (response, code) in [((403, error.clone()), 0), ((503, error.clone()), 3), ((400, error.clone()), 3), ((200, json!({})), 3)] {
@@ -46,8 +45,7 @@ fn replication_that_cannot_be_read_is_not_healthy_unless_a_permission_is_lacking
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_missing_field_is_an_error() {
+fn ci_a_missing_field_is_an_error() {
     for words in [
         "dr status",
         "replication status",
@@ -65,8 +63,7 @@ fn a_missing_field_is_an_error() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_doctor_explains_a_node_that_hangs() {
+fn ci_the_doctor_explains_a_node_that_hangs() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let words = format!("doctor --timeout 200ms --url http://{}", listener.local_addr().unwrap());
     run(&mut command(&words)).ends_with(3).says(&["the node cannot be asked", "no answer within 200ms"]);

@@ -47,8 +47,7 @@ fn events_outlive_a_restart_and_a_damaged_or_hung_file_stops_nothing() {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn a_sample_has_the_requests_of_its_interval() {
+fn ci_a_sample_has_the_requests_of_its_interval() {
     let node = TestNode::start(NODE, "history-samples");
     let look = || {
         node.must(201, "POST", "/orders/_doc", Some(&json!({})));

@@ -5,8 +5,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{assert_same, eventually, eventually_seen};
 
 #[test]
-#[ignore = "ci"]
-fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncated() {
+fn ci_new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncated() {
     let mut regions = Regions::start("1h", 3, "");
     write(&regions.east, "shop-orders", 0..200, "good");
     let (moment, before) = (regions.moment_with(200), regions.east.documents("shop-orders"));
@@ -54,8 +53,7 @@ fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncate
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
+fn ci_a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
     let mut regions = Regions::start("1h", 3, "");
     write(&regions.east, "shop-orders", 0..20, "good");
     let target = json!({"moment": regions.moment_with(20)["moment"]});
@@ -72,8 +70,7 @@ fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_status_does_not_offer_the_moments_that_an_empty_primary_has_lost() {
+fn nightly_the_status_does_not_offer_the_moments_that_an_empty_primary_has_lost() {
     let mut regions = Regions::start("1h", 1, "");
     write(&regions.east, "shop-users", 0..5, "good");
     regions.moment_with(5);

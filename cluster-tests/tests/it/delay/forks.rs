@@ -123,8 +123,7 @@ fn wait_for_promotion_leases(node: &TestNode, shards: usize) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch_and_a_failback() {
+fn nightly_delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch_and_a_failback() {
     let chains = Chains::start(1, None);
     let Chains { east, west, .. } = &chains;
     write(east, INDEX, 0..20, "first");
@@ -141,8 +140,7 @@ fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch
 }
 
 #[test]
-#[ignore = "nightly"]
-fn after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_acknowledged() {
+fn nightly_after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_acknowledged() {
     // A strict leader sequences no write once its follower has been silent for 3 s. This one does, and waits longer than the test runs.
     let mut chains = Chains::start(if runs_all_rounds() { 3 } else { 1 }, Some("5m"));
     write(&chains.east, INDEX, 0..20, "first");
@@ -189,8 +187,7 @@ fn after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_a
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_delayed_follower_that_has_applied_what_its_leader_gives_up_resyncs_by_itself_and_says_so() {
+fn ci_a_delayed_follower_that_has_applied_what_its_leader_gives_up_resyncs_by_itself_and_says_so() {
     let (east, west, south) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"), TestCluster::start(NODE, "south", 1));
     let follow_group = |here: &TestNode, leader: &TestNode| {
         connect(here, leader, "other");

@@ -9,19 +9,16 @@ fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_primary_that_starts_without_its_ceiling_is_found() {
+fn nightly_a_primary_that_starts_without_its_ceiling_is_found() {
     finds(rollback::undo_through_crashes, "CeilingForgotten", "released before its time");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_delay_by_the_wall_clock_is_found() {
+fn nightly_a_delay_by_the_wall_clock_is_found() {
     finds(release::outlast_silence, "DelayByWallClock", "released before its time");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn truncating_before_saving_is_found() {
+fn nightly_truncating_before_saving_is_found() {
     finds(rollback::undo_through_crashes, "CutBeforeSaved", "given up without being saved");
 }

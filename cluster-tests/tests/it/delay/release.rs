@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use tandem_cluster_tests::process::{assert_same, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn documents_metadata_and_a_deletion_are_released_after_the_delay() {
+fn ci_documents_metadata_and_a_deletion_are_released_after_the_delay() {
     let regions = Regions::start("1s", 1, "");
     let (east, west) = (&regions.east, regions.west());
     let began = Instant::now();
@@ -51,7 +50,6 @@ pub(super) fn outlast_silence(bug: &str) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_leader_outage_does_not_count_towards_the_delay() {
+fn nightly_a_leader_outage_does_not_count_towards_the_delay() {
     outlast_silence("");
 }

@@ -9,8 +9,7 @@ use tandem_cluster_tests::process::{TestNode, eventually, eventually_seen};
 const INDEX: &str = "shop-orders";
 
 #[test]
-#[ignore = "ci"]
-fn a_restore_before_a_switchover_waits_for_the_delay_of_a_follower_that_was_down() {
+fn ci_a_restore_before_a_switchover_waits_for_the_delay_of_a_follower_that_was_down() {
     let folder = tempfile::tempdir().unwrap();
     let east = TestNode::start_with(NODE, "east", &[&format!("path.repo={}", folder.path().display())]);
     let [west, mut south] = clusters(["west", "south"]);

@@ -66,8 +66,7 @@ fn a_mistake_is_held_through_a_crash_and_undone_by_a_promotion_that_crashes_too(
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_following() {
+fn ci_a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_following() {
     let regions = Regions::start("1h", 1, "");
     let (east, west) = (&regions.east, regions.west());
     write(east, "shop-orders", 0..20, "good");
@@ -96,8 +95,7 @@ fn a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_followin
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_group_follows_an_index_again_whose_mistake_was_undone_from_its_promoted_follower() {
+fn ci_the_group_follows_an_index_again_whose_mistake_was_undone_from_its_promoted_follower() {
     let regions = Regions::start("1h", 1, "");
     let (east, west) = (&regions.east, regions.west());
     write(east, "shop-users", 0..20, "good");

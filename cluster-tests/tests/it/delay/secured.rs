@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually, pair};
 
 #[test]
-#[ignore = "ci"]
-fn an_index_with_a_provisional_name_is_followed_under_a_role_for_its_real_name() {
+fn ci_an_index_with_a_provisional_name_is_followed_under_a_role_for_its_real_name() {
     let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
     pair(&east, &west);
     let actions = ["indices:admin/plugins/replication/index/*", "indices:data/write/plugins/replication/changes"];

@@ -14,8 +14,7 @@ fn dry_run_at(follower: &TestNode, millis: u64) -> (u16, Value) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_time_at_which_the_leader_was_not_heard_is_refused_with_the_moment_before_it() {
+fn ci_a_time_at_which_the_leader_was_not_heard_is_refused_with_the_moment_before_it() {
     let mut regions = Regions::start("1h", 1, "");
     write(&regions.east, "shop-users", 0..5, "age");
     regions.moment_with(5);
@@ -87,8 +86,7 @@ fn delete_and_bring_back(rejoin: fn(&TestNode)) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_index() {
+fn nightly_a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_index() {
     delete_and_bring_back(|west| {
         let leader = json!({"leader_alias": "east", "leader_index": "shop-orders"});
         west.must(200, "PUT", "/_plugins/_replication/shop-orders/_start?wait_for_restore=true", Some(&leader));
@@ -96,7 +94,6 @@ fn a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_deletion_is_undone_again_after_the_promoted_copy_was_deleted() {
+fn nightly_a_deletion_is_undone_again_after_the_promoted_copy_was_deleted() {
     delete_and_bring_back(|west| drop(west.must(200, "DELETE", "/shop-orders", None)));
 }

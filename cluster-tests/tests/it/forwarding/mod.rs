@@ -126,8 +126,7 @@ fn a_write_waits_for_a_promotion_and_succeeds_at_the_same_address() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_bulk_that_is_sent_again_does_not_undo_its_own_delete() {
+fn ci_a_bulk_that_is_sent_again_does_not_undo_its_own_delete() {
     let (mut east, west) = east_and_west(&Value::Null);
     allow_forwarder(&east, "west");
     east.must(200, "PUT", "/shop-orders/_settings", Some(&json!({"refresh_interval": -1})));

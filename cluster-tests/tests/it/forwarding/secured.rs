@@ -16,8 +16,7 @@ fn create_role(node: &TestNode, name: &str, actions: &[&str]) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn both_the_user_and_the_connection_need_the_permission() {
+fn ci_both_the_user_and_the_connection_need_the_permission() {
     let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
     pair(&east, &west);
     create_orders(&east);

@@ -39,8 +39,7 @@ fn a_crash_never_leaves_a_group_partly_promoted() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn promoting_a_group_index_by_index_is_found() {
+fn nightly_promoting_a_group_index_by_index_is_found() {
     assert_eq!(followers_after_a_crash(40, ""), 0);
     assert_ne!(followers_after_a_crash(40, "GroupOneByOne"), 0, "the planted bug is found");
 }

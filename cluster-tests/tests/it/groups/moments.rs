@@ -49,20 +49,17 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_moment_with_a_write_contains_all_earlier_acknowledged_writes() {
+fn ci_a_moment_with_a_write_contains_all_earlier_acknowledged_writes() {
     assert_eq!(moments_with_gaps("order", &[], if is_full() { 30 } else { 2 }), []);
 }
 
 #[test]
-#[ignore = "nightly"]
-fn taking_a_moment_without_holding_writes_is_found() {
+fn nightly_taking_a_moment_without_holding_writes_is_found() {
     assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
 }
 
 #[test]
-#[ignore = "ci"]
-fn moments_propagate_down_a_chain_and_a_stalled_index_is_reported() {
+fn ci_moments_propagate_down_a_chain_and_a_stalled_index_is_reported() {
     let [east, west, south] = clusters(["chain-east", "chain-west", "chain-south"]);
     create(&east, "shop-a");
     write(&east, "shop-a", "1");

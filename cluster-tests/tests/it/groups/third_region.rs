@@ -9,8 +9,7 @@ fn tandem(words: &[&str]) -> String {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_third_region_follows_the_new_leader_and_sets_aside_what_that_lacks() {
+fn ci_a_third_region_follows_the_new_leader_and_sets_aside_what_that_lacks() {
     for is_paused in [false, true] {
         let [mut east, mut west, south] = clusters(["east", "west", "south"]);
         create(&east, "shop-1");

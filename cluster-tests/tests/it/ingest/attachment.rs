@@ -17,8 +17,7 @@ fn simulated(node: &TestNode, file: &[u8]) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
+fn ci_each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
     let (node, folder) = (TestNode::start(NODE, "attachment"), tempfile::tempdir().unwrap());
     let unpacked = Command::new("tar").arg("xzf").arg(crate_path("data/attachments.tar.gz")).arg("-C").arg(folder.path()).status();
     assert!(unpacked.unwrap().success());
@@ -48,8 +47,7 @@ fn each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_file_that_unpacks_without_end_fails() {
+fn ci_a_file_that_unpacks_without_end_fails() {
     let node = TestNode::start(NODE, "attachment-limit");
     let mut packer = ZlibEncoder::new(Vec::new(), Compression::fast());
     packer.write_all(&[b' '; 1 << 20]).unwrap();

@@ -40,8 +40,7 @@ pub(crate) fn database(kind: &str, record: &Value) -> Vec<u8> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn addresses_are_looked_up_in_the_file_that_the_node_has_now() {
+fn ci_addresses_are_looked_up_in_the_file_that_the_node_has_now() {
     let home = tempfile::tempdir().unwrap();
     let folder = home.path().join("ingest-geoip");
     fs::create_dir(&folder).unwrap();

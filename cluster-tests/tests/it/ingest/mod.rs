@@ -10,8 +10,7 @@ use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-#[ignore = "ci"]
-fn each_write_runs_its_pipeline_once_on_any_node_and_after_a_restart() {
+fn ci_each_write_runs_its_pipeline_once_on_any_node_and_after_a_restart() {
     let mut cluster = TestCluster::start(NODE, "ingest", 2);
     let count = json!({"processors": [{"script": "ctx.runs = (ctx.runs ?: 0) + 1"}]});
     cluster.nodes[0].must(200, "PUT", "/_ingest/pipeline/count", Some(&count));

@@ -39,9 +39,9 @@ fn plugins(node: &TestNode) -> String {
     node.must(200, "GET", "/_nodes/_local/plugins", None).to_string()
 }
 
+// Downloads the dictionaries.
 #[test]
-#[ignore = "ci: downloads the dictionaries"]
-fn the_scenarios_that_need_dictionaries_pass() {
+fn ci_the_scenarios_that_need_dictionaries_pass() {
     let node = node_with("dictionaries", VARIABLE, &DICTIONARIES);
     let runner = Runner { leader: node.client(), server: Server::Tandem, follower: None };
     let folder = crate_path("tests/it/languages");
@@ -54,9 +54,9 @@ fn the_scenarios_that_need_dictionaries_pass() {
     assert!(failures.is_empty() && tally.passed > 0, "{}", failures.join("\n"));
 }
 
+// Downloads the dictionaries.
 #[test]
-#[ignore = "nightly: downloads the dictionaries"]
-fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary() {
+fn nightly_an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary() {
     let empty = tempfile::tempdir().unwrap();
     let plan = Plan { variables: &[(VARIABLE, empty.path().to_str().unwrap())], ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "lacking", 2, &plan);
@@ -89,9 +89,9 @@ fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary()
     assert!(refusal.contains("the dictionary [ipadic] is not installed"), "{refusal}");
 }
 
+// Downloads the dictionaries.
 #[test]
-#[ignore = "nightly: downloads the dictionaries"]
-fn an_index_that_began_with_jieba_keeps_its_tokens_and_the_cluster_state_says_so() {
+fn nightly_an_index_that_began_with_jieba_keeps_its_tokens_and_the_cluster_state_says_so() {
     let folder = tempfile::tempdir().unwrap();
     let install = |name: &str| std::os::unix::fs::symlink(DICTIONARIES.join(name), folder.path().join(name)).unwrap();
     install("jieba");

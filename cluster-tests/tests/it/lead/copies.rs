@@ -60,8 +60,7 @@ fn assert_not_elected(node: &TestNode, witness: &TestNode) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
+fn nightly_a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
     let mut regions = protected();
     let mut clone = regions.sides[1].copy();
     clone.restart();
@@ -119,8 +118,7 @@ fn confirmed_by_a_clone() -> (Regions, TestNode) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
+fn nightly_a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
     let (mut regions, mut clone) = confirmed_by_a_clone();
     let [east, west] = &mut regions.sides;
     clone.kill();
@@ -137,8 +135,7 @@ fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_loss() {
+fn nightly_the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_loss() {
     let (regions, mut clone) = confirmed_by_a_clone();
     let west = &regions.sides[1];
     west.resume();
@@ -151,8 +148,7 @@ fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
+fn nightly_a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
     let mut regions = protected();
     let mut clone = regions.sides[0].copy();
     clone.restart();
@@ -170,8 +166,7 @@ fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
+fn nightly_a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
     let mut regions = protected();
     let copy = regions.sides[1].copy();
     let [east, west] = &mut regions.sides;
@@ -192,8 +187,7 @@ fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
+fn nightly_the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
     let mut regions = protected();
     let copy = regions.sides[1].copy();
     // An image has the folder itself, so nothing in it says that it is a copy.
@@ -211,8 +205,7 @@ fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() {
+fn nightly_a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() {
     let mut regions = protected();
     let copy = regions.witness.copy();
     let [east, west] = &mut regions.sides;
@@ -232,8 +225,7 @@ fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() 
 }
 
 #[test]
-#[ignore = "nightly"]
-fn restarts_and_moved_folders_need_no_person() {
+fn nightly_restarts_and_moved_folders_need_no_person() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;
     for node in [&mut *west, &mut regions.witness] {
@@ -263,8 +255,7 @@ fn warning_of_forced_promotion(node: &TestNode) -> String {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_a_warning() {
+fn ci_a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_a_warning() {
     let mut regions = protected();
     regions.witness.kill();
     let [east, west] = &mut regions.sides;
@@ -282,8 +273,7 @@ fn a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_paused_follower_is_promoted_with_a_warning() {
+fn ci_a_paused_follower_is_promoted_with_a_warning() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
@@ -293,8 +283,7 @@ fn a_paused_follower_is_promoted_with_a_warning() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_whose_leader_went_on_alone_is_promoted_with_a_warning() {
+fn ci_a_follower_whose_leader_went_on_alone_is_promoted_with_a_warning() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;
     west.pause();

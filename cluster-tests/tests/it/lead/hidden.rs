@@ -31,8 +31,7 @@ fn a_hidden_member_is_switched_over_and_back() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_hidden_member_is_taken_over_and_rejoins() {
+fn ci_a_hidden_member_is_taken_over_and_rejoins() {
     let mut regions = Regions::start();
     regions.put_group(true, json!({"lease": "2s"}));
     hide(&regions);

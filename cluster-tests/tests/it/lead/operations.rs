@@ -106,8 +106,7 @@ fn rebuild(regions: &mut Regions, side: usize) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_switchover_loses_no_write_and_takes_the_definition_along() {
+fn ci_a_switchover_loses_no_write_and_takes_the_definition_along() {
     let regions = Regions::start();
     let [east, west] = &regions.sides;
     put_plain_group(&regions, &json!({"templates": ["shop*"]}));
@@ -125,8 +124,7 @@ fn a_switchover_loses_no_write_and_takes_the_definition_along() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn secured_clusters_with_failover_switch_over_and_back() {
+fn ci_secured_clusters_with_failover_switch_over_and_back() {
     let regions = Regions::start_secured().with_long_lease();
     let [east, west] = &regions.sides;
     for (old, new, first_id) in [(east, west, 1), (west, east, 1_000_000)] {
@@ -140,8 +138,7 @@ fn secured_clusters_with_failover_switch_over_and_back() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_switch_that_cannot_finish_leaves_no_fence_and_one_that_can_survives_restarts() {
+fn nightly_a_switch_that_cannot_finish_leaves_no_fence_and_one_that_can_survives_restarts() {
     let mut regions = Regions::start();
     let link = Link::to(&mut regions.sides[0], Shape { delay: Duration::ZERO, megabits_per_second: 10_000 });
     regions.sides[0].kill();
@@ -205,8 +202,7 @@ fn a_former_leader_fails_back_and_names_the_writes_that_it_gives_up() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_that_is_rebuilt_from_empty_disks_is_replaced_and_rejoins_as_an_heir() {
+fn ci_a_leader_that_is_rebuilt_from_empty_disks_is_replaced_and_rejoins_as_an_heir() {
     let mut regions = Regions::start();
     regions.put_group(true, json!({"lease": "5s"}));
     let lost = regions.leader_with_heir();
@@ -267,8 +263,7 @@ fn a_leader_does_not_call_a_wiped_follower_complete() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_keeps_its_indices_when_an_empty_cluster_answers_for_its_leader() {
+fn ci_a_follower_keeps_its_indices_when_an_empty_cluster_answers_for_its_leader() {
     let mut regions = Regions::start();
     put_plain_group(&regions, &json!({"synchronous": true}));
     write_eventually(&regions.sides[0], 1);

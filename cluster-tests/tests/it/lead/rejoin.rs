@@ -28,8 +28,7 @@ fn await_problem(follower: &TestNode, reason: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_is_not_ready_while_its_leader_could_not_rejoin() {
+fn ci_a_follower_is_not_ready_while_its_leader_could_not_rejoin() {
     let regions = Regions::start().with_long_lease();
     let [east, west] = &regions.sides;
     await_ready(west);
@@ -46,8 +45,7 @@ fn a_follower_is_not_ready_while_its_leader_could_not_rejoin() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
+fn ci_a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
     let (folder, mut regions) = (tempfile::tempdir().unwrap(), Regions::start());
     let repository = json!({"type": "fs", "settings": {"location": "r"}});
     for side in &mut regions.sides {
@@ -81,8 +79,7 @@ fn a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_follower_is_not_ready_while_the_connection_of_its_leader_has_no_roles() {
+fn nightly_a_follower_is_not_ready_while_the_connection_of_its_leader_has_no_roles() {
     let regions = Regions::start_secured().with_long_lease();
     let [_, west] = &regions.sides;
     await_ready(west);

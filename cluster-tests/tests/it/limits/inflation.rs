@@ -136,8 +136,7 @@ fn run_some(nodes: &mut Nodes, sample: &Sample<'_>, cases: &mut Vec<Case>) -> (u
 }
 
 #[test]
-#[ignore = "nightly"]
-fn no_inflated_request_ends_a_node_or_keeps_it_busy() {
+fn nightly_no_inflated_request_ends_a_node_or_keeps_it_busy() {
     let root = crate_path("scenarios");
     let files = load_all(&root, &root).unwrap();
     let (seed, one_in, only) = (variable("SEED", 0_u64), variable("ONE_IN", ONE_IN), variable("ONLY", String::new()));

@@ -24,8 +24,7 @@ fn outcomes<'a>(response: &'a Value, action: &str) -> Vec<&'a Value> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn failures_are_cut_once_they_take_too_much_memory() {
+fn ci_failures_are_cut_once_they_take_too_much_memory() {
     let long = "a".repeat(100_000);
     let set = |field: &str| json!({"set": {"field": field, "value": long}});
     for processor in [json!({"fail": {"message": long}}), set("_index"), set("_id")] {
@@ -40,8 +39,7 @@ fn failures_are_cut_once_they_take_too_much_memory() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn what_update_scripts_throw_is_cut_too() {
+fn ci_what_update_scripts_throw_is_cut_too() {
     let node = node_with_index("thrown");
     node.must(201, "PUT", "/i/_doc/1", Some(&json!({})));
     let source = "String s = 'x'; for (int i = 0; i < 19; i++) { s += s } throw new IllegalArgumentException(s)";
@@ -52,8 +50,7 @@ fn what_update_scripts_throw_is_cut_too() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_parameters_of_a_bulk_count_for_each_item() {
+fn ci_the_parameters_of_a_bulk_count_for_each_item() {
     let node = node_with_index("defaults");
     assert_eq!(bulk(&node, &format!("/i/_bulk?pipeline={}", "a".repeat(3_500)), "{\"index\":{}}\n{}\n", 30_000).0, 429);
     let update = "{\"update\":{\"_id\":\"1\"}}\n{\"doc\":{}}\n";
@@ -61,8 +58,7 @@ fn the_parameters_of_a_bulk_count_for_each_item() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn updates_return_no_more_sources_than_a_response_can_hold() {
+fn ci_updates_return_no_more_sources_than_a_response_can_hold() {
     let node = small_node("shown");
     index_big_document(&node);
     let (_, response) = bulk(&node, "/big/_bulk", "{\"update\":{\"_id\":\"1\"}}\n{\"doc\":{},\"_source\":true}\n", 70);
@@ -71,8 +67,7 @@ fn updates_return_no_more_sources_than_a_response_can_hold() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_destination_of_a_reindex_counts_for_each_document() {
+fn ci_the_destination_of_a_reindex_counts_for_each_document() {
     for key in ["pipeline", "index"] {
         let node = node_with_index("destination");
         node.bulk("i", &"{\"index\":{}}\n{}\n".repeat(1_000)).unwrap();
@@ -87,8 +82,7 @@ fn the_destination_of_a_reindex_counts_for_each_document() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn many_parameters_and_ids_take_little_time() {
+fn ci_many_parameters_and_ids_take_little_time() {
     let node = node_with_index("parameters");
     let before = node.cpu_time();
     let nulls: String = (0..60_000).map(|number| format!(",\"a{number}\":null")).collect();
@@ -100,8 +94,7 @@ fn many_parameters_and_ids_take_little_time() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
+fn ci_a_lenient_query_is_not_built_beyond_the_clause_limit() {
     let node = node_with_index("clauses");
     let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
     node.must(201, "POST", "/i/_doc?refresh", Some(&document.into()));
@@ -115,8 +108,7 @@ fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
+fn ci_more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
     let node = node_with_index("like");
     node.must(201, "PUT", "/i/_doc/1", Some(&json!({"t": format!("once {}", "ab cd ".repeat(10_000))})));
     node.must(201, "PUT", "/i/_doc/2?refresh", Some(&json!({"t": "once"})));
@@ -129,8 +121,7 @@ fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_profile_does_not_repeat_a_long_description_on_every_level() {
+fn ci_a_profile_does_not_repeat_a_long_description_on_every_level() {
     let node = TestNode::start(NODE, "profile");
     node.must(201, "POST", "/i/_doc?refresh", Some(&json!({"k": "a"})));
     let levels = |values: usize| {
@@ -145,8 +136,7 @@ fn a_profile_does_not_repeat_a_long_description_on_every_level() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_last_of_many_highlight_patterns_decides() {
+fn ci_the_last_of_many_highlight_patterns_decides() {
     let node = node_with_index("patterns");
     let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
     node.must(201, "POST", "/i/_doc?refresh", Some(&document.into()));
@@ -159,8 +149,7 @@ fn the_last_of_many_highlight_patterns_decides() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_routing_of_an_alias_counts_for_each_item() {
+fn ci_the_routing_of_an_alias_counts_for_each_item() {
     let node = node_with_index("routing");
     node.must(200, "PUT", "/i/_alias/a", Some(&json!({"index_routing": "r".repeat(200_000)})));
     let (_, response) = bulk(&node, "/a/_bulk", "{\"delete\":{\"_id\":\"1\"}}\n", 150);
@@ -169,8 +158,7 @@ fn the_routing_of_an_alias_counts_for_each_item() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_mapping_that_multiplies_a_value_has_the_document_refused() {
+fn ci_a_mapping_that_multiplies_a_value_has_the_document_refused() {
     let node = small_node("multiplied");
     let fields: Map<String, Value> = (0..100).map(|number| (format!("f{number}"), json!({"type": "text", "store": true}))).collect();
     let properties = json!({"f": {"type": "flat_object"}, "k": {"type": "keyword", "null_value": "a".repeat(30_000)}, "t": {"type": "text", "fields": fields}});
@@ -185,8 +173,7 @@ fn a_mapping_that_multiplies_a_value_has_the_document_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn aliases_count_for_each_index() {
+fn ci_aliases_count_for_each_index() {
     let node = small_node("aliases");
     for number in 0..10 {
         node.must(200, "PUT", &format!("/m{number}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
@@ -198,8 +185,7 @@ fn aliases_count_for_each_index() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn what_the_parts_of_a_read_share_counts_for_each() {
+fn ci_what_the_parts_of_a_read_share_counts_for_each() {
     let node = node_with_index("shared");
     let long = "a".repeat(1_000_000);
     let mut suggest: Map<String, Value> = (0..500).map(|number| (format!("s{number}"), json!({"term": {"field": "t"}}))).collect();
@@ -212,8 +198,7 @@ fn what_the_parts_of_a_read_share_counts_for_each() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_name_counts_for_each_hit_and_bucket() {
+fn ci_a_name_counts_for_each_hit_and_bucket() {
     let mut node = small_node("names");
     let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "d": {"type": "date"}, "n": {"type": "nested"}});
     node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}})));
@@ -236,8 +221,7 @@ fn a_name_counts_for_each_hit_and_bucket() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn templates_that_multiply_are_refused() {
+fn ci_templates_that_multiply_are_refused() {
     let node = small_node("templates");
     let template = json!({"t": {"match": "*", "mapping": {"type": "keyword", "null_value": "{name}".repeat(3_000)}}});
     node.must(200, "PUT", "/i", Some(&json!({"mappings": {"dynamic_templates": [template]}})));
@@ -251,8 +235,7 @@ fn templates_that_multiply_are_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_value_counts_for_each_bucket_sort_and_clause() {
+fn ci_a_value_counts_for_each_bucket_sort_and_clause() {
     let mut node = small_node("values");
     let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "t": {"type": "text"}, "f": {"type": "flat_object"}});
     node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}})));
@@ -277,8 +260,7 @@ fn a_value_counts_for_each_bucket_sort_and_clause() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn one_long_cell_counts_for_each_line_of_a_table() {
+fn ci_one_long_cell_counts_for_each_line_of_a_table() {
     let node = small_node("table");
     let mut aliases: Map<String, Value> = (0..1_000).map(|number| (format!("a{number}"), json!({}))).collect();
     aliases.insert("long".to_owned(), json!({"routing": "r".repeat(200_000)}));
@@ -289,8 +271,7 @@ fn one_long_cell_counts_for_each_line_of_a_table() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_children_of_a_relation_share_the_name_of_their_parent() {
+fn ci_the_children_of_a_relation_share_the_name_of_their_parent() {
     let node = small_node("relations");
     let children: Vec<String> = (0..10_000).map(|number| format!("c{number}")).collect();
     let join = json!({"type": "join", "relations": {"p".repeat(40_000): children}});
@@ -299,8 +280,7 @@ fn the_children_of_a_relation_share_the_name_of_their_parent() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_shard_keeps_no_long_names_of_search_groups() {
+fn ci_a_shard_keeps_no_long_names_of_search_groups() {
     let node = node_with_index("groups");
     node.must(200, "POST", "/i/_search", Some(&json!({"stats": ["a".repeat(100_000), "short"]})));
     let stats = node.must(200, "GET", "/i/_stats/search?groups=*", None);

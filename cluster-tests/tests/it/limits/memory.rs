@@ -64,8 +64,7 @@ fn get_big_document(times: usize) -> Request {
 }
 
 #[test]
-#[ignore = "ci"]
-fn small_requests_for_huge_responses_are_refused() {
+fn ci_small_requests_for_huge_responses_are_refused() {
     let mut node = small_node("responses");
     index_big_document(&node);
     assert_refused(&node, "mget", &get_big_document(2_000));
@@ -100,8 +99,7 @@ fn small_requests_for_huge_responses_are_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn metadata_that_would_not_fit_once_it_is_stored_is_refused() {
+fn ci_metadata_that_would_not_fit_once_it_is_stored_is_refused() {
     let node = small_node("metadata");
     let meta = |keys: usize| json!({"mappings": {"_meta": (0..keys).map(|n| (format!("k{n}"), json!(1))).collect::<Map<_, _>>()}});
     let refusal = node.must(429, "PUT", "/large", Some(&meta(100_000)));
@@ -112,8 +110,7 @@ fn metadata_that_would_not_fit_once_it_is_stored_is_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_batch_of_a_reindex_holds_no_more_than_a_request() {
+fn ci_a_batch_of_a_reindex_holds_no_more_than_a_request() {
     let node = small_node("batches");
     node.must(200, "PUT", "/copy", Some(&json!({"mappings": {"enabled": false}})));
     node.bulk("many", &"{\"index\":{}}\n{}\n".repeat(100)).unwrap();
@@ -127,8 +124,7 @@ fn a_batch_of_a_reindex_holds_no_more_than_a_request() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn small_bodies_that_unfold_are_refused() {
+fn ci_small_bodies_that_unfold_are_refused() {
     let mut node = small_node("bodies");
     let numbers = format!("[{}1]", "1,".repeat(5_000_000));
     let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
@@ -146,8 +142,7 @@ fn small_bodies_that_unfold_are_refused() {
 
 /// Each of these texts has millions of parts, and a part takes many times its length once it is parsed.
 #[test]
-#[ignore = "nightly"]
-fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
+fn nightly_a_text_of_many_parts_is_refused_while_it_is_parsed() {
     let mut node = small_node("texts");
     let fields = json!({"point": {"type": "geo_point"}, "shape": {"type": "geo_shape"}, "t": {"type": "text"}});
     node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": fields}})));
@@ -179,8 +174,7 @@ fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_change_that_unfolds_when_it_is_applied_is_not_committed() {
+fn ci_a_change_that_unfolds_when_it_is_applied_is_not_committed() {
     let mut node = small_node("changes");
     node.must(200, "PUT", "/m", None);
     let format = json!({"properties": {"d": {"type": "date", "format": "-".repeat(8_000_000)}}});
@@ -190,8 +184,7 @@ fn a_change_that_unfolds_when_it_is_applied_is_not_committed() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_shards_of_an_index_share_their_analyzers() {
+fn ci_the_shards_of_an_index_share_their_analyzers() {
     let node = small_node("analyzers");
     let synonyms = json!({"type": "synonym", "synonyms": [(0..400).map(|n| format!("w{n}")).collect::<Vec<_>>().join(",")]});
     let analysis = json!({"filter": {"s": synonyms}, "analyzer": {"default": {"tokenizer": "standard", "filter": ["s"]}}});
@@ -200,8 +193,7 @@ fn the_shards_of_an_index_share_their_analyzers() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
+fn ci_the_shards_of_a_bulk_share_the_room_for_their_responses() {
     let cluster = two_small_nodes("responses");
     let node = &cluster.nodes[0];
     let settings = json!({"number_of_shards": 12, "number_of_replicas": 0});
@@ -219,8 +211,7 @@ fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
+fn ci_a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
     let cluster = two_small_nodes("tokens");
     let analysis = json!({"analyzer": {"paths": {"tokenizer": "path_hierarchy"}}});
     let index = json!({"settings": {"analysis": analysis}, "mappings": {"properties": {"p": {"type": "text", "analyzer": "paths"}}}});
@@ -245,8 +236,7 @@ fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn clients_that_do_not_read_leave_memory_for_others() {
+fn ci_clients_that_do_not_read_leave_memory_for_others() {
     let node = small_node("unread");
     index_big_document(&node);
     let address = node.url().trim_start_matches("http://").to_owned();
@@ -267,8 +257,7 @@ fn clients_that_do_not_read_leave_memory_for_others() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_that_is_short_of_memory_refuses_large_requests_but_not_background_work() {
+fn ci_a_node_that_is_short_of_memory_refuses_large_requests_but_not_background_work() {
     let cluster = TestCluster::start(NODE, "short", 2);
     index_big_document(&cluster.nodes[0]);
     let (node, holder) = (&cluster.nodes[1 - cluster.primary_of("big", 0)], &cluster.nodes[cluster.primary_of("big", 0)]);

@@ -11,8 +11,7 @@ fn assert_refused(node: &TestNode, target: &str, body: &Value, reason: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn tokens_that_multiply_are_refused_wherever_a_client_has_them_made() {
+fn ci_tokens_that_multiply_are_refused_wherever_a_client_has_them_made() {
     let node = TestNode::start(NODE, "multiplied-tokens");
     let filters: Vec<&str> = std::iter::repeat_n("keyword_repeat", 40).chain(["unique"]).collect();
     let with = |filters: &[&str]| json!({"tokenizer": "whitespace", "filter": filters});
@@ -43,8 +42,7 @@ fn node_with_documents(name: &str, settings: &[&str]) -> TestNode {
 }
 
 #[test]
-#[ignore = "ci"]
-fn many_clauses_are_explained_for_few_hits_only() {
+fn ci_many_clauses_are_explained_for_few_hits_only() {
     let node = node_with_documents("multiplied-explain", &[]);
     let clauses: Vec<Value> = (0..1_000).map(|n| json!({"term": {"t": format!("w{n}")}})).collect();
     let search =
@@ -54,8 +52,7 @@ fn many_clauses_are_explained_for_few_hits_only() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_step_is_refused_when_its_work_outgrows_its_data() {
+fn ci_a_step_is_refused_when_its_work_outgrows_its_data() {
     let node = node_with_documents("multiplied-steps", &["search.max_step_cpu_time=200ms"]);
     // Each run of it is far below the limits of a script.
     let script = json!({"source": "long sum = 0; for (int i = 0; i < 500000; i++) { sum += i } return sum"});

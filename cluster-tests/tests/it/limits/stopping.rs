@@ -57,8 +57,7 @@ fn cpu_time_when_idle(node: &TestNode) -> Duration {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
+fn ci_a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
     let node = node_with_documents("timeout");
     cpu_time_when_idle(&node);
     for (what, search) in slow_searches() {
@@ -75,8 +74,7 @@ fn a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn work_stops_when_its_connection_is_closed() {
+fn ci_work_stops_when_its_connection_is_closed() {
     let node = node_with_documents("closed");
     let mut requests: Vec<_> = slow_searches().into_iter().map(|(what, search)| (what, post_json("/s/_search", &search))).collect();
     let statement = json!({"source": ENDLESS});
@@ -103,8 +101,7 @@ fn work_stops_when_its_connection_is_closed() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn every_hit_at_a_timeout_is_a_match() {
+fn ci_every_hit_at_a_timeout_is_a_match() {
     let node = node_with_documents("partial");
     // The script excludes the odd numbers, and does not end for the tenth document.
     let source = format!("{} long n = doc['n'].value; if (n == 9) {{ f(60) }} return n % 2 == 1", ENDLESS.trim_end_matches("f(60);"));
@@ -123,8 +120,7 @@ fn every_hit_at_a_timeout_is_a_match() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn buckets_that_multiply_are_refused_before_they_are_collected() {
+fn ci_buckets_that_multiply_are_refused_before_they_are_collected() {
     let node = node_with_documents("multiplied");
     let two_filters = json!({"filters": {"filters": [{"match_all": {}}, {"match_all": {}}]}});
     for level in [two_filters, json!({"range": {"field": "n", "ranges": [{"from": 0}, {"to": 1_000}]}})] {
@@ -139,8 +135,7 @@ fn buckets_that_multiply_are_refused_before_they_are_collected() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_very_long_word_is_indexed_in_linear_time() {
+fn ci_a_very_long_word_is_indexed_in_linear_time() {
     let node = TestNode::start(NODE, "word");
     let before = node.cpu_time();
     node.must(201, "PUT", "/w/_doc/1?refresh=true", Some(&json!({"t": "a".repeat(1 << 20)})));
@@ -149,8 +144,7 @@ fn a_very_long_word_is_indexed_in_linear_time() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
+fn ci_work_that_grows_faster_than_its_request_is_quick_or_refused() {
     let node = TestNode::start(NODE, "quadratic");
     let rule = (0..400).map(|n| format!("w{n}")).collect::<Vec<_>>().join(",");
     let synonyms = json!({"tokenizer": "standard", "filter": [{"type": "synonym", "synonyms": [rule]}], "text": "x"});
@@ -166,8 +160,7 @@ fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_validation_of_a_large_change_ends_at_its_limit() {
+fn ci_the_validation_of_a_large_change_ends_at_its_limit() {
     let node = TestNode::start_with(NODE, "validation", &["http.max_validation_time=500ms"]);
     let grok = json!({"grok": {"field": "a", "patterns": ["%{IPV4:address} %{NUMBER:status}"]}});
     let refused = node.must(400, "PUT", "/_ingest/pipeline/p", Some(&json!({"processors": vec![grok; 5_000]})));
@@ -176,8 +169,7 @@ fn the_validation_of_a_large_change_ends_at_its_limit() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_largest_numbers_overflow_no_aggregation() {
+fn ci_the_largest_numbers_overflow_no_aggregation() {
     let node = node_with_documents("numbers");
     let percentiles = json!({"percentiles": {"field": "n", "tdigest": {"compression": i64::MAX}}});
     for aggregation in [percentiles, json!({"significant_text": {"field": "t", "size": i64::MAX}})] {

@@ -25,8 +25,7 @@ fn an_acknowledged_change_is_on_the_follower() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_strict_group_acknowledges_no_change_while_its_follower_is_down() {
+fn nightly_a_strict_group_acknowledges_no_change_while_its_follower_is_down() {
     let mut regions = protected(|east, _| create(east, "shop-old"));
     regions.sides[WEST].kill();
     let east = &regions.sides[EAST];

@@ -24,8 +24,7 @@ fn assert_writes_go_to(sides: [&TestNode; 2], expected: [&str; 2], total: u64) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn each_side_keeps_its_own_write_index_through_rollovers_a_failover_and_a_failback() {
+fn ci_each_side_keeps_its_own_write_index_through_rollovers_a_failover_and_a_failback() {
     let [mut east, west] = clusters(["east", "west"]);
     create_behind(&east, "east-000001", "events");
     create_behind(&west, "west-000001", "events");

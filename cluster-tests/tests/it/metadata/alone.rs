@@ -12,8 +12,7 @@ fn option_of(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_its_return_and_a_takeover() {
+fn ci_the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_its_return_and_a_takeover() {
     let mut regions = protected(|east, _| create_behind(east, "shop-logs-000001", "logs"));
     regions.sides[WEST].kill();
     let east = &regions.sides[EAST];
@@ -40,8 +39,7 @@ fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_i
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failback() {
+fn nightly_the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failback() {
     let mut regions = Regions::start();
     let [east, west] = &regions.sides;
     let options = || [east, west].map(option_of);
@@ -73,8 +71,7 @@ fn the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failb
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_without_indices_acknowledges_metadata_alone() {
+fn ci_a_group_without_indices_acknowledges_metadata_alone() {
     let mut regions = Regions::start();
     for (side, other) in regions.sides.iter().zip(["west", "east"]) {
         put(side, "/_cluster/settings", &json!({"persistent": {"plugins.replication.standby.allowed_clusters": [other]}}));
@@ -88,8 +85,7 @@ fn a_group_without_indices_acknowledges_metadata_alone() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_whose_indices_all_have_their_own_setting_is_not_weakened_without_its_follower() {
+fn ci_a_group_whose_indices_all_have_their_own_setting_is_not_weakened_without_its_follower() {
     let mut regions = protected(|_, _| {});
     put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.plugins.replication.leader.alone_after": "-1"}));
     regions.sides[WEST].kill();
@@ -135,8 +131,7 @@ fn assert_is_strict(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
+fn nightly_a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
     let mut regions = protected(|east, _| {
         create_behind(east, "shop-logs-000001", "logs");
         create_strict(east);
@@ -156,8 +151,7 @@ fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_strict_index_does_not_make_the_clone_of_another_strict() {
+fn nightly_a_strict_index_does_not_make_the_clone_of_another_strict() {
     let mut regions = protected(|east, _| create_strict(east));
     put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.blocks.write": true}));
     regions.sides[WEST].kill();

@@ -39,8 +39,7 @@ fn fail_over_and_back(east: &TestNode, west: &TestNode, index: &str, varied: &Va
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_with_a_custom_analyzer_fails_back() {
+fn ci_an_index_with_a_custom_analyzer_fails_back() {
     let [east, west] = clusters(["east", "west"]);
     for seed in 0..4 {
         fail_over_and_back(&east, &west, &format!("drawn-{seed}"), &Varied::new(seed));
@@ -48,15 +47,13 @@ fn an_index_with_a_custom_analyzer_fails_back() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_with_every_field_type_and_raised_limits_fails_back() {
+fn ci_an_index_with_every_field_type_and_raised_limits_fails_back() {
     let [east, west] = clusters(["east", "west"]);
     fail_over_and_back(&east, &west, "full", &Varied::full(1));
 }
 
 #[test]
-#[ignore = "ci"]
-fn every_definition_that_can_be_drawn_takes_its_documents() {
+fn ci_every_definition_that_can_be_drawn_takes_its_documents() {
     let node = TestNode::start(NODE, "drawn");
     for number in 0..4 {
         let (index, varied) = (format!("full-{number}"), Varied::full(number));
@@ -67,8 +64,7 @@ fn every_definition_that_can_be_drawn_takes_its_documents() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_old_leader_of_a_group_with_a_custom_analyzer_becomes_an_heir_again() {
+fn ci_the_old_leader_of_a_group_with_a_custom_analyzer_becomes_an_heir_again() {
     let varied = Varied::named("shop-products");
     let mut regions = protected(|east, _| drop(put(east, "/shop-products", &varied.definition(1))));
     load(&regions.sides[EAST], "shop-products", &varied, 0..4);
@@ -109,8 +105,7 @@ fn open_with_synonyms(east: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
+fn ci_a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
     let [(east, east_folder), (west, west_folder)] = ["east", "west"].map(with_folder);
     give_synonyms(&east_folder);
     create(&east, "shop-1");
@@ -137,8 +132,7 @@ fn a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_that_lacks_a_synonyms_file_names_it_and_goes_on_once_it_is_there() {
+fn ci_a_group_that_lacks_a_synonyms_file_names_it_and_goes_on_once_it_is_there() {
     let [(east, east_folder), (west, west_folder)] = ["east", "west"].map(with_folder);
     give_synonyms(&east_folder);
     create(&east, "shop-1");

@@ -8,8 +8,7 @@ pub(super) const KEEP: &str = "/_plugins/_replication/_votes/_keep";
 const WAITING: &str = "the leader's writes wait for another copy of this cluster";
 
 #[test]
-#[ignore = "nightly"]
-fn writes_wait_for_a_stopped_copy_of_the_follower_until_the_other_is_kept() {
+fn nightly_writes_wait_for_a_stopped_copy_of_the_follower_until_the_other_is_kept() {
     let [east, mut west] = clusters(["east", "west"]);
     let is_written = |id: &str| {
         let answer = east.client().json("PUT", &format!("/shop-new/_doc/{id}?timeout=1s"), Some(&json!({})));

@@ -4,8 +4,7 @@ use super::*;
 use crate::groups::{create, has, write};
 
 #[test]
-#[ignore = "ci"]
-fn an_index_that_was_closed_and_opened_takes_writes_and_fails_over() {
+fn ci_an_index_that_was_closed_and_opened_takes_writes_and_fails_over() {
     let mut regions = protected(|_, _| {});
     let [east, west] = &regions.sides;
     write(east, "shop-orders", "before");
@@ -26,8 +25,7 @@ fn an_index_that_was_closed_and_opened_takes_writes_and_fails_over() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_that_is_closed_while_a_region_is_down_reaches_it_with_its_last_writes() {
+fn ci_an_index_that_is_closed_while_a_region_is_down_reaches_it_with_its_last_writes() {
     let mut regions = protected(|_, _| {});
     write(&regions.sides[EAST], "shop-orders", "before");
     lose(&mut regions, EAST);
@@ -42,8 +40,7 @@ fn an_index_that_is_closed_while_a_region_is_down_reaches_it_with_its_last_write
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_that_was_closed_before_the_group_existed_survives_the_leader() {
+fn ci_an_index_that_was_closed_before_the_group_existed_survives_the_leader() {
     let mut regions = protected(|east, _| {
         create(east, "shop-archive");
         write(east, "shop-archive", "old");

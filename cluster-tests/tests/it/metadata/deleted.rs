@@ -71,8 +71,7 @@ fn a_single_follower_that_was_deleted_with_its_leader_is_restored() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deletion_that_a_delay_has_released_is_restored() {
+fn ci_a_deletion_that_a_delay_has_released_is_restored() {
     let [east, mut west] = prepared();
     let mut group = definition(&east, &west);
     group["apply_delay"] = json!("1s");
@@ -81,8 +80,7 @@ fn a_deletion_that_a_delay_has_released_is_restored() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn deleted_indices_go_when_they_are_purged_expire_or_fill_the_disk_and_retired_ones_stay() {
+fn nightly_deleted_indices_go_when_they_are_purged_expire_or_fill_the_disk_and_retired_ones_stay() {
     let [east, mut west] = prepared();
     set(&west, &json!({"cluster.info.update.interval": "10s", "cluster.routing.allocation.disk.threshold_enabled": true}));
     west.kill();
@@ -111,8 +109,7 @@ fn deleted_indices_go_when_they_are_purged_expire_or_fill_the_disk_and_retired_o
 }
 
 #[test]
-#[ignore = "ci"]
-fn restored_backing_indices_stay_out_of_the_stream_of_the_leader() {
+fn ci_restored_backing_indices_stay_out_of_the_stream_of_the_leader() {
     let [east, west] = clusters(["east", "west"]);
     put(&west, "/_cluster/settings", &json!({"persistent": {"plugins.replication.replicate.delete_index": true}}));
     put(&east, "/_index_template/logs", &json!({"index_patterns": ["shop-logs"], "data_stream": {}}));

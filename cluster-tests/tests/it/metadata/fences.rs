@@ -12,8 +12,7 @@ fn takes_write(node: &TestNode, index: &str) -> bool {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower() {
+fn nightly_a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower() {
     let [east, west] = clusters(["east", "west"]);
     let is_written = |index: &str| takes_write(&east, index);
     let is_complete =
@@ -117,8 +116,7 @@ fn restore(east: &TestNode) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
+fn nightly_a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     let folder = tempfile::tempdir().unwrap();
     let [east, mut west] = with_snapshot(&folder);
     west.kill();
@@ -133,8 +131,7 @@ fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after_alone_after_and_with_a_warning() {
+fn nightly_a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after_alone_after_and_with_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let [east, mut west] = with_snapshot(&folder);
     east.must(200, "DELETE", "/shop-a", None);
@@ -150,8 +147,7 @@ fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
+fn nightly_a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = with_snapshot(&folder);
     create(&east, "shop-b");
@@ -172,8 +168,7 @@ fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced() {
+fn nightly_the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = with_snapshot(&folder);
     let state = |index: &str| get(&west, &format!("/_plugins/_replication/{index}/_status"))["tandem"]["synchronous"].take();
@@ -203,8 +198,7 @@ fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced()
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
+fn ci_a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
     put(&east, "/outside", &json!({"settings": {"number_of_replicas": 0, "index.blocks.write": true}}));
@@ -221,8 +215,7 @@ fn a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
+fn ci_a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
     create(&east, "shop-b");
@@ -241,8 +234,7 @@ fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_deleted() {
+fn ci_a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_deleted() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
     create(&east, "shop-b");
@@ -256,8 +248,7 @@ fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_followed_again() {
+fn ci_a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_followed_again() {
     let [east, west] = clusters(["east", "west"]);
     put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
     let mut group = definition(&east, &west);
@@ -290,8 +281,7 @@ fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_f
 }
 
 #[test]
-#[ignore = "ci"]
-fn readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_member() {
+fn ci_readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_member() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
     create(&east, "shop-b");

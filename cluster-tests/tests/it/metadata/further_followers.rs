@@ -31,8 +31,7 @@ fn create_indices(east: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_end_of_a_chain_sees_deletions_blocks_and_closing() {
+fn ci_the_end_of_a_chain_sees_deletions_blocks_and_closing() {
     let [east, west, south] = clusters(["east", "west", "south"]);
     create_indices(&east);
     put(&west, GROUP, &definition(&east, &west));
@@ -43,8 +42,7 @@ fn the_end_of_a_chain_sees_deletions_blocks_and_closing() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_delayed_follower_sees_deletions_blocks_and_closing() {
+fn ci_a_delayed_follower_sees_deletions_blocks_and_closing() {
     let [east, south] = clusters(["east", "south"]);
     create_indices(&east);
     let mut delayed = definition(&east, &south);

@@ -30,8 +30,7 @@ fn a_switchover_names_an_index_without_a_follower_and_is_refused_if_that_takes_t
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_promotion_waits_for_a_first_copy_while_the_leader_answers() {
+fn nightly_a_promotion_waits_for_a_first_copy_while_the_leader_answers() {
     let [_east, west] = shrunk_under_a_rule();
     set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
     let report = promote(&west, "shop-small", "90s");
@@ -40,16 +39,14 @@ fn a_promotion_waits_for_a_first_copy_while_the_leader_answers() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_promotion_of_a_source_names_its_replacement() {
+fn ci_the_promotion_of_a_source_names_its_replacement() {
     let [_east, west] = shrunk_under_a_rule();
     let report = promote(&west, "shop-big", "1s");
     assert!(report["warning"].to_string().contains("[shop-small] replaces it"), "{report}");
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_rejoin_of_a_failback_warns_of_an_alias_that_another_index_has_taken_meanwhile() {
+fn ci_the_rejoin_of_a_failback_warns_of_an_alias_that_another_index_has_taken_meanwhile() {
     let [east, west] = following_by_a_rule();
     definition(&west, &east);
     promote(&west, "shop-big", "1s");

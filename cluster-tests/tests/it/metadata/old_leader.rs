@@ -64,8 +64,7 @@ fn lose_a_week(east: &mut TestNode, west: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_protected_standby_keeps_what_it_has_until_it_is_promoted() {
+fn ci_a_protected_standby_keeps_what_it_has_until_it_is_promoted() {
     let mut regions = Regions::start();
     let [east, west] = &mut regions.sides;
     allow_standby(east, west);
@@ -156,8 +155,7 @@ fn a_single_follower_keeps_a_newer_alias_until_it_is_resumed_by_force() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a_field_of_another_type() {
+fn nightly_a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a_field_of_another_type() {
     let [mut east, west] = clusters(["east", "west"]);
     create(&east, "orders");
     follow(&east, &west, "orders", "orders");
@@ -186,8 +184,7 @@ fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has_lost() {
+fn nightly_a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has_lost() {
     let [mut east, west] = clusters(["east", "west"]);
     create(&east, "shop-a");
     put(&west, GROUP, &definition(&east, &west));
@@ -207,8 +204,7 @@ fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rule_goes_on_after_a_failback_to_the_old_copy() {
+fn ci_a_rule_goes_on_after_a_failback_to_the_old_copy() {
     let [mut east, west] = following_by_a_rule();
     let copy = copy_disks(&mut east);
     create(&east, "shop-new");
@@ -272,8 +268,7 @@ fn an_index_that_the_old_copy_deletes_unseen_is_retired_with_its_newer_documents
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_synchronous_follower_is_complete_only_if_it_has_caught_up_since_it_started() {
+fn ci_a_synchronous_follower_is_complete_only_if_it_has_caught_up_since_it_started() {
     let [mut east, mut west] = clusters(["east", "west"]);
     set(&east, &json!({"plugins.replication.leader.may_hold_writes": ["west"]}));
     create(&east, "shop-orders");

@@ -24,8 +24,7 @@ fn wait_for_two_leaders(both: [&TestNode; 2], count: usize) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_it_rejoins() {
+fn ci_a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_it_rejoins() {
     let (mut east, mut west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     for index in ["shop-a", "stray"] {
         east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
@@ -68,8 +67,7 @@ fn a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_it_r
 }
 
 #[test]
-#[ignore = "ci"]
-fn two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_it_is_separated() {
+fn ci_two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_it_is_separated() {
     let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     for index in ["promoted", "stopped"] {
         east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
@@ -94,8 +92,7 @@ fn two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_i
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_secured_leader_whose_witness_only_observes_returns_as_a_second_leader() {
+fn ci_a_secured_leader_whose_witness_only_observes_returns_as_a_second_leader() {
     let mut regions = Regions::start_secured();
     regions.put_group(false, json!({"mode": "observe"}));
     let [east, west] = &mut regions.sides;
@@ -107,8 +104,7 @@ fn a_secured_leader_whose_witness_only_observes_returns_as_a_second_leader() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_takeover_is_recorded_and_a_leader_that_was_voted_out_is_no_second_one() {
+fn ci_a_takeover_is_recorded_and_a_leader_that_was_voted_out_is_no_second_one() {
     let mut regions = Regions::start();
     regions.put_group(true, json!({"lease": "4s", "rejoin": false}));
     let lost = regions.leader_with_heir();

@@ -58,8 +58,7 @@ fn overrides_stay_with_their_cluster_through_switchovers() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_former_leader_keeps_its_settings_when_it_rejoins() {
+fn ci_a_former_leader_keeps_its_settings_when_it_rejoins() {
     let mut regions = overriding();
     lose(&mut regions, EAST);
     rejoin(&mut regions, EAST);
@@ -81,8 +80,7 @@ fn following_with(overrides: &Value) -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_delay_does_not_turn_an_override_into_the_leaders_value() {
+fn ci_a_delay_does_not_turn_an_override_into_the_leaders_value() {
     let [east, west] = following_with(&json!({KEYS[0]: 0}));
     let mut group = get(&west, GROUP)["definition"].take();
     let more = json!({KEYS[0]: 0, KEYS[1]: "30s", KEYS[2]: 50});
@@ -97,8 +95,7 @@ fn a_delay_does_not_turn_an_override_into_the_leaders_value() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_replica_count_reaches_the_follower_of_an_index_whose_override_expands_them() {
+fn ci_a_replica_count_reaches_the_follower_of_an_index_whose_override_expands_them() {
     let [east, west] = following_with(&json!({"index.auto_expand_replicas": "0-2"}));
     switch_over(&west);
     put(&west, "/shop-a/_settings", &json!({KEYS[0]: 1}));
@@ -107,8 +104,7 @@ fn a_replica_count_reaches_the_follower_of_an_index_whose_override_expands_them(
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_small_standby_is_green_gets_its_replicas_as_it_grows_and_misses_a_lost_one() {
+fn ci_a_small_standby_is_green_gets_its_replicas_as_it_grows_and_misses_a_lost_one() {
     let [east, west] = clusters(["east", "west"]);
     put(&east, "/shop-a", &json!({"settings": {"number_of_replicas": 2}}));
     for node in [&east, &west] {

@@ -42,8 +42,7 @@ fn a_filter_that_names_a_node_stays_with_its_index_through_a_failback() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn each_cluster_of_a_group_keeps_its_own_node_filters_through_switchovers() {
+fn nightly_each_cluster_of_a_group_keeps_its_own_node_filters_through_switchovers() {
     let regions = protected(|east, _| create_with(east, "shop-pinned", NAME, east.name()));
     let [east, west] = &regions.sides;
     assert_eq!(setting(west, "shop-pinned", NAME), Value::Null);
@@ -77,8 +76,7 @@ fn zoned_regions(zone: &str) -> Regions {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn an_overridden_zone_stays_with_its_cluster_through_switchovers() {
+fn nightly_an_overridden_zone_stays_with_its_cluster_through_switchovers() {
     for zone in ["b", ""] {
         let regions = zoned_regions(zone);
         let [east, west] = &regions.sides;
@@ -92,8 +90,7 @@ fn an_overridden_zone_stays_with_its_cluster_through_switchovers() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_former_leader_keeps_its_zone_when_it_rejoins() {
+fn nightly_a_former_leader_keeps_its_zone_when_it_rejoins() {
     let mut regions = zoned_regions("b");
     lose(&mut regions, EAST);
     rejoin(&mut regions, EAST);
@@ -101,8 +98,7 @@ fn a_former_leader_keeps_its_zone_when_it_rejoins() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_template() {
+fn ci_a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_template() {
     let [east, west] = zoned_pair();
     create_with(&east, "shop-zoned", "index.gc_deletes", "77s");
     let settings = json!({NAME: east.name(), ZONE: "a"});
@@ -126,8 +122,7 @@ fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_temp
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_that_cannot_be_placed_says_why_and_an_override_places_it() {
+fn ci_a_follower_that_cannot_be_placed_says_why_and_an_override_places_it() {
     let [east, west] = zoned_pair();
     create_with(&east, "zoned", ZONE, "a");
     follow(&east, &west, "zoned", "zoned");
@@ -149,8 +144,7 @@ fn a_follower_that_cannot_be_placed_says_why_and_an_override_places_it() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_with_a_member_that_cannot_be_placed_is_degraded_until_an_override_places_it() {
+fn ci_a_group_with_a_member_that_cannot_be_placed_is_degraded_until_an_override_places_it() {
     let [east, west] = zoned_pair();
     create_with(&east, "shop-zoned", ZONE, "a");
     let mut group = definition(&east, &west);
@@ -167,8 +161,7 @@ fn a_group_with_a_member_that_cannot_be_placed_is_degraded_until_an_override_pla
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_follower_is_not_syncing_before_its_last_shard_is_copied() {
+fn ci_a_follower_is_not_syncing_before_its_last_shard_is_copied() {
     let [east, west] = clusters(["east", "west"]);
     put(&east, "/uneven", &json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}}));
     let shard_of = |routing: &usize| get(&east, &format!("/uneven/_search_shards?routing={routing}"))["shards"][0][0]["shard"].take();

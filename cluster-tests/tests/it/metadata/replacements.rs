@@ -63,8 +63,7 @@ fn await_metadata(east: &TestNode, west: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_takes_over_with_the_source_of_a_shrink_and_names_the_copy_as_missing() {
+fn ci_a_standby_takes_over_with_the_source_of_a_shrink_and_names_the_copy_as_missing() {
     let mut regions = protected(|east, _| create_source(east));
     throttle(&regions.sides[WEST]);
     let policy =
@@ -87,8 +86,7 @@ fn a_standby_takes_over_with_the_source_of_a_shrink_and_names_the_copy_as_missin
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_first_write_to_an_unfinished_copy_is_acknowledged_only_when_the_standby_is_no_heir() {
+fn ci_the_first_write_to_an_unfinished_copy_is_acknowledged_only_when_the_standby_is_no_heir() {
     let regions = protected(|east, _| create_source(east));
     let [east, west] = &regions.sides;
     throttle(west);
@@ -104,8 +102,7 @@ fn the_first_write_to_an_unfinished_copy_is_acknowledged_only_when_the_standby_i
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_source_goes_with_its_alias_when_the_copy_is_complete_whatever_the_time_to_keep_it() {
+fn ci_the_source_goes_with_its_alias_when_the_copy_is_complete_whatever_the_time_to_keep_it() {
     let [east, west] = following();
     throttle(&west);
     set(&west, "plugins.replication.keep_deleted", "0s");
@@ -137,8 +134,7 @@ fn reindexed() -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
+fn ci_an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
     let [mut east, west] = reindexed();
     east.kill();
     west.must(200, "POST", &format!("{GROUP}/_promote"), None);
@@ -146,8 +142,7 @@ fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_promotion_that_catches_up_moves_the_alias() {
+fn nightly_a_promotion_that_catches_up_moves_the_alias() {
     let [_east, west] = reindexed();
     put(&west, "/shop-new/_settings", &json!({"index.blocks.read_only_allow_delete": null}));
     west.must(200, "POST", &format!("{GROUP}/_promote?drain_timeout=90s"), None);
@@ -155,8 +150,7 @@ fn a_promotion_that_catches_up_moves_the_alias() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is_told_to() {
+fn ci_a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is_told_to() {
     let [east, west] = following();
     throttle(&west);
     shrink(&east);
@@ -171,8 +165,7 @@ fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
+fn ci_the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
     let [east, west] = following();
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
     let dry_run = west.must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), None);
@@ -211,8 +204,7 @@ pub(super) fn shrunk_under_a_rule() -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "ci"]
-fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
+fn ci_under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
     let [east, west] = shrunk_under_a_rule();
     set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
     becomes(["shop-small"], || indices(&west));
@@ -230,8 +222,7 @@ fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn under_a_rule_a_promotion_opens_the_source_with_its_alias() {
+fn nightly_under_a_rule_a_promotion_opens_the_source_with_its_alias() {
     let [mut east, west] = shrunk_under_a_rule();
     east.kill();
     let report = promote_all(&west);
@@ -247,8 +238,7 @@ fn under_a_rule_a_promotion_opens_the_source_with_its_alias() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_paused_source_keeps_its_alias_and_its_name_from_the_copy_until_it_is_deleted() {
+fn ci_a_paused_source_keeps_its_alias_and_its_name_from_the_copy_until_it_is_deleted() {
     let [east, west] = following_by_a_rule();
     west.must(200, "POST", &format!("{CCR}/shop-big/_pause"), Some(&json!({})));
     shrink(&east);
@@ -275,8 +265,7 @@ fn following_without_a_group() -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy_is_stopped() {
+fn nightly_outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy_is_stopped() {
     let [east, west] = following_without_a_group();
     put(&east, "/shop-other", &json!({"settings": {"number_of_replicas": 0}}));
     tandem_cluster_tests::process::follow(&east, &west, "shop-other", "shop-other");
@@ -294,8 +283,7 @@ fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy
 }
 
 #[test]
-#[ignore = "ci"]
-fn outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_at_its_deletion() {
+fn ci_outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_at_its_deletion() {
     let [east, west] = following_without_a_group();
     throttle(&west);
     put(&east, "/shop-new", &json!({"settings": {"number_of_replicas": 0}}));
@@ -323,8 +311,7 @@ fn with_snapshot(folder: &tempfile::TempDir) -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restore() {
+fn ci_a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restore() {
     let folder = tempfile::tempdir().unwrap();
     let [mut east, west] = with_snapshot(&folder);
     east.must(200, "DELETE", "/shop-big", None);
@@ -338,8 +325,7 @@ fn a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restor
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_new_index_that_only_has_the_name_of_a_deleted_one_does_not_replace_it() {
+fn ci_a_new_index_that_only_has_the_name_of_a_deleted_one_does_not_replace_it() {
     let [east, west] = following();
     throttle(&west);
     east.must(200, "DELETE", "/shop-big", None);
@@ -354,8 +340,7 @@ fn a_new_index_that_only_has_the_name_of_a_deleted_one_does_not_replace_it() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
+fn ci_a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let [mut east, west] = with_snapshot(&folder);
     east.must(200, "POST", "/shop-big/_close", None);

@@ -29,8 +29,7 @@ fn await_next_change(east: &TestNode, west: &TestNode) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn force_resume_retires_a_follower_whose_leader_has_lost_a_shard() {
+fn nightly_force_resume_retires_a_follower_whose_leader_has_lost_a_shard() {
     let [mut east, west] = following();
     let uuid = get(&east, "/shop-old/_settings")["shop-old"]["settings"]["index"]["uuid"].as_str().unwrap().to_owned();
     east.terminate();

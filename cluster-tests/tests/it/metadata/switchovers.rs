@@ -43,9 +43,8 @@ fn parameter(name: &str) -> Option<usize> {
 
 /// `TANDEM_SWITCHOVERS` and `TANDEM_SWITCHOVER_SHARDS` set the size. Only a run with the first compares times, which needs a quiet machine.
 #[test]
-#[ignore = "nightly"]
 #[expect(clippy::print_stdout, reason = "it reports the times")]
-fn switchovers_of_many_shards_in_a_row_all_end_protected() {
+fn nightly_switchovers_of_many_shards_in_a_row_all_end_protected() {
     let (asked, shards) = (parameter("TANDEM_SWITCHOVERS"), parameter("TANDEM_SWITCHOVER_SHARDS").unwrap_or(40));
     let regions = Regions::start();
     let names = create_shards(&regions.sides[EAST], shards);
@@ -71,8 +70,7 @@ fn switchovers_of_many_shards_in_a_row_all_end_protected() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn resyncs_end_however_often_their_group_is_put_and_paused() {
+fn nightly_resyncs_end_however_often_their_group_is_put_and_paused() {
     let regions = Regions::start();
     let [east, west] = &regions.sides;
     let names = create_shards(east, 40);
@@ -108,8 +106,7 @@ fn a_switchover_ends_protected_while_the_witness_is_down() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_cluster_with_a_full_disk_hands_over_to_a_leader_that_takes_writes_and_does_not_take_the_lead_back() {
+fn ci_a_cluster_with_a_full_disk_hands_over_to_a_leader_that_takes_writes_and_does_not_take_the_lead_back() {
     let regions = protected(|east, _| drop(create_shards(east, 1)));
     let [east, west] = &regions.sides;
     must_write(east, 0);

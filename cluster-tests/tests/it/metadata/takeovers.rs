@@ -40,8 +40,7 @@ fn lose_east_after(
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_alias_that_was_moved_with_remove_index_covers_one_index_after_a_takeover() {
+fn ci_an_alias_that_was_moved_with_remove_index_covers_one_index_after_a_takeover() {
     let mut regions = protected(|east, _| create_v1(east));
     move_to_v2(&regions.sides[EAST]);
     lose(&mut regions, EAST);
@@ -68,8 +67,7 @@ fn under_a_rule_the_follower_of_a_removed_index_loses_its_alias_and_keeps_its_na
 }
 
 #[test]
-#[ignore = "ci"]
-fn indices_that_were_deleted_while_a_region_was_down_do_not_come_back_with_it() {
+fn ci_indices_that_were_deleted_while_a_region_was_down_do_not_come_back_with_it() {
     let mut regions = protected(|east, _| create_behind(east, "shop-000001", "events"));
     written_to(&regions.sides[EAST], "events");
     lose(&mut regions, EAST);
@@ -88,8 +86,7 @@ fn indices_that_were_deleted_while_a_region_was_down_do_not_come_back_with_it() 
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_rollover() {
+fn ci_a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_rollover() {
     let mut regions = protected(|east, west| {
         put_stream_template(east);
         put_stream_template(west);
@@ -109,8 +106,7 @@ fn a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_rollove
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader() {
+fn nightly_a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader() {
     let price_type = |node: &TestNode| get(node, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["price"]["type"].clone();
     let mut regions = protected(|_, _| {});
     write_eventually(&regions.sides[EAST], 0);
@@ -130,8 +126,7 @@ fn a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader()
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_write_block_holds_after_a_takeover_until_it_is_lifted() {
+fn ci_a_write_block_holds_after_a_takeover_until_it_is_lifted() {
     let mut regions = protected(|_, _| {});
     regions.sides[EAST].must(200, "PUT", "/shop-orders/_block/write", None);
     lose(&mut regions, EAST);
@@ -146,8 +141,7 @@ fn a_write_block_holds_after_a_takeover_until_it_is_lifted() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_keeps_pipelines_and_templates_in_the_other_direction_after_a_takeover() {
+fn ci_a_group_keeps_pipelines_and_templates_in_the_other_direction_after_a_takeover() {
     let mut regions = Regions::start();
     create(&regions.sides[EAST], "shop-orders");
     let mut group = json!({"leader_alias": "east", "pattern": "shop-*", "pipelines": ["*"], "templates": ["*"], "synchronous": true});

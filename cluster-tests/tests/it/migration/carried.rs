@@ -15,8 +15,7 @@ fn times(node: &TestNode) -> [Value; 3] {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_keeps_its_age_and_its_place_in_its_policy() {
+fn ci_an_index_keeps_its_age_and_its_place_in_its_policy() {
     let (old, node) = moved("", |old| {
         let hot = json!({"name": "hot", "actions": [{"rollover": {}}], "transitions": [{"state_name": "warm"}]});
         let warm = json!({"name": "warm", "transitions": [{"state_name": "hot", "conditions": {"min_rollover_age": "90d"}}]});
@@ -36,8 +35,7 @@ fn an_index_keeps_its_age_and_its_place_in_its_policy() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_is_refused_if_a_role_hides_documents_or_fields_of_it() {
+fn ci_an_index_is_refused_if_a_role_hides_documents_or_fields_of_it() {
     let (old, node) = old_and_new("");
     for index in ["by-document", "by-field"] {
         create(&old.node, index, 1, 0);

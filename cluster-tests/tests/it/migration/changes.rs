@@ -82,14 +82,12 @@ pub(super) fn resume_across_a_fork(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_token_survives_a_promotion_only_if_it_lies_before_the_fork() {
+fn ci_a_token_survives_a_promotion_only_if_it_lies_before_the_fork() {
     resume_across_a_fork("");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_consumer_waits_acknowledges_and_is_deleted() {
+fn ci_a_consumer_waits_acknowledges_and_is_deleted() {
     let node = TestNode::start(NODE, "changes");
     create(&node, "a", 2, 0);
     let first = Consumer::put(&node, "now").token;

@@ -50,8 +50,7 @@ fn opens(request: &Request) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_old_index_that_was_made_anew_costs_no_document() {
+fn ci_an_old_index_that_was_made_anew_costs_no_document() {
     let (old, node) = moved("", one_index);
     // Unseen, or the migration would create the missing index itself.
     old.intercept(|_| Some((503, Value::Null)));
@@ -75,8 +74,7 @@ fn an_old_index_that_was_made_anew_costs_no_document() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rollback_whose_aliases_are_refused_opens_nothing() {
+fn ci_a_rollback_whose_aliases_are_refused_opens_nothing() {
     let (old, node) = moved("", |old| drop(old.must(200, "PUT", "/logs-1", Some(&json!({"aliases": {"logs": {"is_write_index": true}}})))));
     old.intercept(|request| (request.target == "/_aliases").then_some((403, Value::Null)));
     node.must(200, "POST", "/logs/_rollover/logs-2", None);
@@ -99,14 +97,12 @@ pub(super) fn roll_back_behind_a_refused_push(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rollback_does_not_open_an_old_cluster_that_lacks_writes() {
+fn ci_a_rollback_does_not_open_an_old_cluster_that_lacks_writes() {
     roll_back_behind_a_refused_push("");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_rollback_retreats_until_it_has_tried_to_open_the_old_cluster_and_then_needs_a_person() {
+fn nightly_a_rollback_retreats_until_it_has_tried_to_open_the_old_cluster_and_then_needs_a_person() {
     let (old, node) = moved("", one_index);
     let roll_back = || migrate(&node, 1, &["rollback", "--yes", "--drain-timeout", "1s"]);
     old.intercept(|_| Some((503, Value::Null)));
@@ -139,8 +135,7 @@ fn a_rollback_retreats_until_it_has_tried_to_open_the_old_cluster_and_then_needs
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_fence_is_lifted_without_tandem_which_gives_way_when_it_returns() {
+fn ci_the_fence_is_lifted_without_tandem_which_gives_way_when_it_returns() {
     let mut before = Value::Null;
     let settings = |old: &TestNode| json!([old.must(200, "GET", "/a/_settings", None), old.must(200, "GET", "/_cluster/settings", None)]);
     let (old, mut node) = moved("", |old| {
@@ -170,8 +165,7 @@ fn the_fence_is_lifted_without_tandem_which_gives_way_when_it_returns() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_alias_that_has_left_the_migration_stops_a_rollback() {
+fn ci_an_alias_that_has_left_the_migration_stops_a_rollback() {
     let old = Old::start();
     let node = node_beside(&old, "");
     old.node.must(200, "PUT", "/a-1", Some(&json!({"aliases": {"a": {}}})));
@@ -198,8 +192,7 @@ fn an_alias_that_has_left_the_migration_stops_a_rollback() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_finished_wave_gives_way_with_the_present_one() {
+fn nightly_a_finished_wave_gives_way_with_the_present_one() {
     let old = Old::start();
     let mut node = node_beside(&old, "");
     one_index(&old.node);

@@ -42,8 +42,7 @@ fn backing_indices(node: &TestNode) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_follows_dated_backing_indices_as_one_stream() {
+fn ci_a_group_follows_dated_backing_indices_as_one_stream() {
     let old = elasticsearch();
     let (node, group) = (node_beside(&old, ""), "/_plugins/_replication/_group/logs");
     node.must(200, "PUT", group, Some(&json!({"leader_alias": "old", "pattern": "logs"})));
@@ -55,8 +54,7 @@ fn a_group_follows_dated_backing_indices_as_one_stream() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stream_with_dated_backing_indices_is_moved_over_and_back() {
+fn ci_a_stream_with_dated_backing_indices_is_moved_over_and_back() {
     let old = elasticsearch();
     let node = node_beside(&old, "");
     migrate(&node, 0, &["start", "logs", "--wait"]);

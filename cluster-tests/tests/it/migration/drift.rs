@@ -22,8 +22,7 @@ fn wait_until_named(node: &TestNode, text: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_finish() {
+fn ci_a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_finish() {
     let (old, node) = moved("", one_index);
     let settings = || old.node.must(200, "GET", "/a/_settings", None);
     let fenced = settings();
@@ -53,8 +52,7 @@ fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_fi
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_connection_that_is_turned_to_this_cluster_or_a_third_changes_nothing() {
+fn ci_a_connection_that_is_turned_to_this_cluster_or_a_third_changes_nothing() {
     let (old, node) = moved("", one_index);
     let third = TestNode::start(crate::NODE, "third");
     let settings = node.must(200, "GET", "/a/_settings", None);
@@ -80,8 +78,7 @@ fn a_connection_that_is_turned_to_this_cluster_or_a_third_changes_nothing() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts_the_documents() {
+fn ci_the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts_the_documents() {
     let (old, node) = moved("", one_index);
     old.intercept(|_| Some((503, Value::Null)));
     create(&node, "b", 1, 0);
@@ -102,8 +99,7 @@ fn the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts
 }
 
 #[test]
-#[ignore = "nightly"]
-fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
+fn nightly_neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
     let (old, node) = moved("", one_index);
     old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
     write(&node, "a", 30..60, "second");
@@ -116,8 +112,7 @@ fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_resume_does_not_accept_a_write_that_got_in_during_the_pause() {
+fn ci_a_resume_does_not_accept_a_write_that_got_in_during_the_pause() {
     let (old, node) = moved("", one_index);
     node.must(200, "POST", "/_plugins/_replication/a/_push/_pause", None);
     old.node.must(200, "PUT", "/a/_doc/1?pipeline=_none&wait_for_active_shards=1", Some(&json!({"n": 0})));
@@ -127,8 +122,7 @@ fn a_resume_does_not_accept_a_write_that_got_in_during_the_pause() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn finish_finds_a_write_that_no_push_counts() {
+fn ci_finish_finds_a_write_that_no_push_counts() {
     let (old, node) = super::copied("", one_index);
     migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
     eventually(LIMIT, "a write gets in", || {
@@ -142,8 +136,7 @@ fn finish_finds_a_write_that_no_push_counts() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not_return() {
+fn nightly_a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not_return() {
     let (old, node) = old_and_new("");
     let (document, rules) = (json!({}), || auto_create(&old.node, "persistent"));
     old.node.must(200, "PUT", "/a", Some(&json!({"aliases": {"w": {}}})));
@@ -174,8 +167,7 @@ fn a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_cluster_that_is_started_from_its_data_of_before_a_rollback_gives_way() {
+fn ci_a_cluster_that_is_started_from_its_data_of_before_a_rollback_gives_way() {
     let (old, mut node) = moved("", one_index);
     let (folder, data) = (tempfile::tempdir().unwrap(), node.data());
     let copy = folder.path().join("copy");

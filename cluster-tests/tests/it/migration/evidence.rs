@@ -29,8 +29,7 @@ fn is_equal(node: &TestNode, index: &str) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_whole_source_is_asked_for_and_a_field_that_searches_hide_all_the_same_stops_the_cutover() {
+fn ci_the_whole_source_is_asked_for_and_a_field_that_searches_hide_all_the_same_stops_the_cutover() {
     let (old, node) = old_and_new("");
     for index in ["asked", "hidden"] {
         create(&old.node, index, 1, 0);
@@ -66,8 +65,7 @@ fn from_a_disguised_opensearch(bug: &str) -> (Old, TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_opensearch_that_calls_itself_elasticsearch_is_copied_past_its_search_pipeline() {
+fn ci_an_opensearch_that_calls_itself_elasticsearch_is_copied_past_its_search_pipeline() {
     let (_old, node) = from_a_disguised_opensearch("");
     node.must(200, "GET", "/a/_doc/24", None);
     node.must(200, "GET", "/_search/pipeline/half", None);
@@ -76,16 +74,14 @@ fn an_opensearch_that_calls_itself_elasticsearch_is_copied_past_its_search_pipel
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "a release has no planted bugs")]
-#[ignore = "ci"]
-fn a_copy_through_a_search_pipeline_is_found_by_the_statistics() {
+fn ci_a_copy_through_a_search_pipeline_is_found_by_the_statistics() {
     let (_old, node) = from_a_disguised_opensearch("SearchPipelineApplied");
     let printed = migrate(&node, 1, &["cutover", "--yes"]);
     assert!(printed.contains("has [10] documents here and [20] there"), "{printed}");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_timeout() {
+fn ci_a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_timeout() {
     let (old, node) = copied("", |old| {
         create(old, "a", 1, 0);
         write(old, "a", 0..10, "first");
@@ -108,8 +104,7 @@ fn a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_timeout
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_real_elasticsearch_7_10_is_searched_without_the_parameter_that_it_refuses() {
+fn ci_a_real_elasticsearch_7_10_is_searched_without_the_parameter_that_it_refuses() {
     let (old, node) = old_and_new("");
     create(&old.node, "a", 1, 0);
     write(&old.node, "a", 0..25, "first");
@@ -122,8 +117,7 @@ fn a_real_elasticsearch_7_10_is_searched_without_the_parameter_that_it_refuses()
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_backing_index_without_a_generation_is_not_left_behind_in_silence() {
+fn ci_a_backing_index_without_a_generation_is_not_left_behind_in_silence() {
     const ADDED: &str = "imported-logs";
     let (old, node) = old_and_new("");
     old.node.must(200, "PUT", "/_index_template/logs", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
@@ -142,8 +136,7 @@ fn a_backing_index_without_a_generation_is_not_left_behind_in_silence() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_comparison_counts_beyond_the_limit_of_a_search_and_fails_if_it_has_compared_nothing() {
+fn ci_a_comparison_counts_beyond_the_limit_of_a_search_and_fails_if_it_has_compared_nothing() {
     let (old, node) = old_and_new("");
     for (side, count) in [(&old.node, 15_000), (&node, 10_100)] {
         create(side, "a", 1, 0);
@@ -161,8 +154,7 @@ fn a_comparison_counts_beyond_the_limit_of_a_search_and_fails_if_it_has_compared
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_new_copy_does_not_continue_the_tokens_of_the_one_before() {
+fn ci_a_new_copy_does_not_continue_the_tokens_of_the_one_before() {
     let (old, node) = old_and_new("");
     for (side, count) in [(&old.node, 5), (&node, 50)] {
         create(side, "a", 1, 0);
@@ -175,8 +167,7 @@ fn a_new_copy_does_not_continue_the_tokens_of_the_one_before() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_index_whose_name_an_alias_takes_is_gone_and_its_cluster_stays_reachable() {
+fn ci_a_leader_index_whose_name_an_alias_takes_is_gone_and_its_cluster_stays_reachable() {
     let (old, node) = old_and_new("");
     for index in ["a", "a-v2"] {
         create(&old.node, index, 1, 0);

@@ -18,8 +18,7 @@ fn left(node: &TestNode, request: &Value, kind: &str) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_plan_and_finish_name_what_stays_behind_and_saved_objects_and_limits_move() {
+fn ci_the_plan_and_finish_name_what_stays_behind_and_saved_objects_and_limits_move() {
     let (old, node) = copied("", |old| {
         for index in ["a", ".opendistro-alerting-config"] {
             create(old, index, 1, 0);
@@ -71,8 +70,7 @@ fn saved_objects_stay_behind_if_dashboards_has_some_here() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_later_wave_leaves_alone_what_an_earlier_one_has_moved() {
+fn nightly_a_later_wave_leaves_alone_what_an_earlier_one_has_moved() {
     let pipeline = |description: &str| json!({"description": description, "processors": []});
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -101,8 +99,7 @@ fn a_later_wave_leaves_alone_what_an_earlier_one_has_moved() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn finish_does_without_an_old_cluster_that_no_longer_says_what_stays_behind() {
+fn ci_finish_does_without_an_old_cluster_that_no_longer_says_what_stays_behind() {
     let (old, node) = moved("", |old| create(old, "a", 1, 0));
     old.intercept(|request| request.target.starts_with("/_cat/indices").then_some((500, Value::Null)));
     assert!(migrate(&node, 0, &["finish", "--yes"]).contains("What stays behind is not known"));

@@ -8,8 +8,7 @@ use tandem_cluster_tests::process::eventually;
 const INDICES: usize = 40;
 
 #[test]
-#[ignore = "nightly"]
-fn a_cutover_searches_no_quiet_index_while_writes_are_stopped_and_changes_all_at_once() {
+fn nightly_a_cutover_searches_no_quiet_index_while_writes_are_stopped_and_changes_all_at_once() {
     let (old, node) = copied("", |old| {
         for name in (0..INDICES).map(|number| format!("logs-{number}")) {
             create(old, &name, 1, 0);

@@ -45,8 +45,7 @@ fn put_policy(node: &TestNode, description: &str) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name() {
+fn nightly_a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name() {
     let old = Old::start();
     let node = node_beside(&old, "");
     create_with_alias(&old.node, "a-1", "w");
@@ -74,8 +73,7 @@ fn a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept() {
+fn ci_names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept() {
     let (old, node) = moved("", |old| {
         create_with_alias(old, "v1", "was-alias");
         create_with_alias(old, "v2", "w");
@@ -121,8 +119,7 @@ fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept(
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
+fn nightly_a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
     let (old, node) = moved("", |old| ["kept", "again"].into_iter().for_each(|name| create(old, name, 1, 0)));
     let is_planned = || {
         let plan = node.must(200, "POST", &format!("{MIGRATION}/_plan"), Some(&json!({"indices": ["*"]})));
@@ -151,8 +148,7 @@ fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_start_skips_a_refused_index_and_not_the_next_one_of_its_name() {
+fn ci_a_start_skips_a_refused_index_and_not_the_next_one_of_its_name() {
     let old = Old::start();
     let node = node_beside(&old, "");
     let create_bare = || old.node.must(200, "PUT", "/bare", Some(&json!({"mappings": {"_source": {"enabled": false}}})));

@@ -35,8 +35,7 @@ fn rebuild(node: &TestNode, alias: &Value) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn only_the_cluster_that_leads_creates_tomorrows_index() {
+fn ci_only_the_cluster_that_leads_creates_tomorrows_index() {
     let (old, node) = copied("", |old| create(old, "logs-05.06", 1, 0));
     let cluster_settings = || old.node.must(200, "GET", "/_cluster/settings", None);
     let (before, document) = (cluster_settings(), json!({"n": 1}));
@@ -81,14 +80,12 @@ pub(super) fn delete_before_the_cutover(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn what_the_old_cluster_deletes_does_not_come_back() {
+fn ci_what_the_old_cluster_deletes_does_not_come_back() {
     delete_before_the_cutover("");
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() {
+fn ci_an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() {
     let (old, node) = copied("", |old| {
         put_template(old, "before", 1);
         first_version(old, &json!({}));
@@ -121,8 +118,7 @@ fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() 
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_rebuild_behind_an_alias_goes_back_with_its_settings_and_definitions() {
+fn nightly_a_rebuild_behind_an_alias_goes_back_with_its_settings_and_definitions() {
     for alias in [json!({}), json!({"is_write_index": true})] {
         let (old, node) = moved("", |old| {
             put_template(old, "before", 1);

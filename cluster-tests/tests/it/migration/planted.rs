@@ -9,43 +9,36 @@ fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_token_that_is_taken_by_its_numbers_is_found() {
+fn ci_a_token_that_is_taken_by_its_numbers_is_found() {
     finds(changes::resume_across_a_fork, "TokenTermIgnored", "beyond the fork was continued");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_lease_ahead_of_the_acknowledgement_is_found() {
+fn ci_a_lease_ahead_of_the_acknowledgement_is_found() {
     finds(push::die_in_a_bulk, "LeaseAheadOfAcknowledgement", "the target differs");
 }
 
 #[test]
-#[ignore = "ci"]
-fn pushing_the_version_of_a_document_is_found() {
+fn ci_pushing_the_version_of_a_document_is_found() {
     finds(push::write_again_after_a_delete, "PushUsesDocumentVersion", "the target differs");
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_ignored_item_is_found() {
+fn ci_an_ignored_item_is_found() {
     finds(push::reject_one_item, "BulkItemErrorIgnored", "the target differs");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_lease_after_the_promotion_is_found() {
+fn ci_a_lease_after_the_promotion_is_found() {
     finds(push::write_during_the_promotion, "PushLeaseAfterOpen", "the target differs");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_deleted_index_that_comes_back_is_found() {
+fn nightly_a_deleted_index_that_comes_back_is_found() {
     finds(night::delete_before_the_cutover, "MigrationKeepsDeleted", "a deleted index is back");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_rollback_that_does_not_wait_for_the_push_is_found() {
+fn nightly_a_rollback_that_does_not_wait_for_the_push_is_found() {
     finds(checks::roll_back_behind_a_refused_push, "RollbackUnchecked", "opened without its last writes");
 }

@@ -61,8 +61,7 @@ fn a_document_whose_version_falls_is_pushed() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_push_that_keeps_versions_pauses_when_one_falls() {
+fn ci_a_push_that_keeps_versions_pauses_when_one_falls() {
     let (old, node) = pushing("", "keep");
     node.must(200, "PUT", "/a/_doc/2?version_type=external&version=77", Some(&json!({})));
     assert_pushed(&old, &node);
@@ -72,8 +71,7 @@ fn a_push_that_keeps_versions_pauses_when_one_falls() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_conflict_is_a_delivery_only_if_the_push_has_caused_it() {
+fn ci_a_conflict_is_a_delivery_only_if_the_push_has_caused_it() {
     let (old, node) = pushing("", "sequence");
     let (client, is_first) = (old.node.client(), AtomicBool::new(true));
     old.intercept(move |request| {
@@ -99,8 +97,7 @@ pub(super) fn reject_one_item(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rejected_item_is_sent_again() {
+fn ci_a_rejected_item_is_sent_again() {
     reject_one_item("");
 }
 
@@ -121,8 +118,7 @@ fn a_push_goes_on_after_its_node_has_died_in_a_bulk() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_push_waits_for_a_node_that_has_started_without_its_connection() {
+fn ci_a_push_waits_for_a_node_that_has_started_without_its_connection() {
     let (old, mut node) = pushing("", "sequence");
     node.kill();
     let connection = node.take_settings("cluster.remote.old.");
@@ -138,8 +134,7 @@ fn a_push_waits_for_a_node_that_has_started_without_its_connection() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn another_writer_a_refusal_and_another_index_pause_a_push() {
+fn ci_another_writer_a_refusal_and_another_index_pause_a_push() {
     let (old, node) = pushing("", "sequence");
     let gc_deletes = || old.node.must(200, "GET", "/a/_settings", None)["a"]["settings"]["index"]["gc_deletes"].clone();
     assert_eq!(gc_deletes(), "1h");
@@ -188,14 +183,12 @@ pub(super) fn write_during_the_promotion(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn push_back_has_every_write_from_the_promotion_on() {
+fn ci_push_back_has_every_write_from_the_promotion_on() {
     write_during_the_promotion("");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_is_pushed_back_as_a_whole_or_is_not_promoted() {
+fn ci_a_group_is_pushed_back_as_a_whole_or_is_not_promoted() {
     const GROUP: &str = "/_plugins/_replication/_group/g";
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -221,8 +214,7 @@ fn a_group_is_pushed_back_as_a_whole_or_is_not_promoted() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_push_outlasts_a_write_block_and_a_closed_target() {
+fn ci_a_push_outlasts_a_write_block_and_a_closed_target() {
     let (old, node) = pushing("", "sequence");
     let shows = |state: &str| node.scrape().contains(&format!(r#"push_state{{index="a",target_alias="old",state="{state}"}} 1"#));
     let block = |is_on: bool| old.node.must(200, "PUT", "/a/_settings", Some(&json!({"index.blocks.write": is_on})));
@@ -241,8 +233,7 @@ fn a_push_outlasts_a_write_block_and_a_closed_target() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_request_that_is_too_large_is_split_and_only_a_single_document_pauses_the_push() {
+fn ci_a_request_that_is_too_large_is_split_and_only_a_single_document_pauses_the_push() {
     let (old, node) = pushing("", "sequence");
     old.intercept(|request| (is_bulk(request) && request.body.as_ref()?.len() > 2_000).then_some((413, Value::Null)));
     write(&node, "a", 40..200, "second");
@@ -252,8 +243,7 @@ fn a_request_that_is_too_large_is_split_and_only_a_single_document_pauses_the_pu
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_push_that_keeps_versions_takes_writes_that_repeat_one() {
+fn ci_a_push_that_keeps_versions_takes_writes_that_repeat_one() {
     let (old, node) = pushing("", "keep");
     let target = "/a/_doc/2?version_type=external_gte&version=77";
     for (status, method, source) in [
@@ -269,8 +259,7 @@ fn a_push_that_keeps_versions_takes_writes_that_repeat_one() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_push_pauses_when_its_target_is_restored_or_rolled_over() {
+fn ci_a_push_pauses_when_its_target_is_restored_or_rolled_over() {
     let (old, node) = pushing("", "sequence");
     let restored = json!({"a": {"settings": {"index.history.uuid": "of-the-restore"}}});
     old.intercept(move |request| request.target.starts_with("/a?").then(|| (200, restored.clone())));

@@ -37,8 +37,7 @@ fn undo_a_pushed_write(old: &Old, node: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_restore_in_place_ends_a_push() {
+fn ci_a_restore_in_place_ends_a_push() {
     const PUSH: &str = "/_plugins/_replication/a/_push";
     let (old, node, _folder) = with_repository();
     create(&node, "a", 1, 0);
@@ -50,8 +49,7 @@ fn a_restore_in_place_ends_a_push() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn restored_indices_go_back_and_what_they_replace_is_kept() {
+fn ci_restored_indices_go_back_and_what_they_replace_is_kept() {
     let (old, node, _folder) = with_repository();
     for name in ["older", "own"] {
         create(&node, name, 1, 0);
@@ -85,8 +83,7 @@ fn restored_indices_go_back_and_what_they_replace_is_kept() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
+fn nightly_restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
     let (old, node, _folder) = with_repository();
     let document = json!({});
     for name in ["a", "b", "frozen"] {

@@ -13,8 +13,7 @@ fn setting(node: &TestNode, index: &str, key: &str) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn date_math_newer_mappings_and_the_wait_for_active_shards_survive_the_cutover() {
+fn ci_date_math_newer_mappings_and_the_wait_for_active_shards_survive_the_cutover() {
     let (old, node) = old_and_new("");
     let logs = json!({
         "settings": {"number_of_replicas": 0, ACTIVE_SHARDS: "all", "index.derived_source.enabled": true},
@@ -44,8 +43,7 @@ fn date_math_newer_mappings_and_the_wait_for_active_shards_survive_the_cutover()
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_that_waits_for_replicas_is_blocked_by_the_setting_and_its_writes_are_awaited() {
+fn ci_an_index_that_waits_for_replicas_is_blocked_by_the_setting_and_its_writes_are_awaited() {
     let (old, node) = old_and_new("");
     for (index, copies) in [("one", "1"), ("two", "2"), ("every", "all")] {
         old.node.must(200, "PUT", &format!("/{index}?wait_for_active_shards=1"), Some(&json!({"settings": {ACTIVE_SHARDS: copies}})));

@@ -23,8 +23,7 @@ fn three_streams(old: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_searchable_snapshot_that_ilm_has_renamed_moves_with_its_stream_and_leaves_the_way_back_open() {
+fn ci_a_searchable_snapshot_that_ilm_has_renamed_moves_with_its_stream_and_leaves_the_way_back_open() {
     const REAL: &str = ".ds-logs-a-000001";
     const SHOWN: &str = "partial-.ds-logs-a-000001";
     let old = Old::start();
@@ -52,8 +51,7 @@ fn a_searchable_snapshot_that_ilm_has_renamed_moves_with_its_stream_and_leaves_t
 }
 
 #[test]
-#[ignore = "nightly"]
-fn what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write() {
+fn nightly_what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write() {
     let (old, node) = moved("", three_streams);
     for target in ["/.ds-logs-a-000001", "/_data_stream/logs-b", "/_data_stream/logs-c"] {
         node.must(200, "DELETE", target, None);
@@ -71,8 +69,7 @@ fn what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write(
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stream_that_was_made_anew_goes_back_as_the_refusal_says() {
+fn ci_a_stream_that_was_made_anew_goes_back_as_the_refusal_says() {
     let (old, node) = moved("", three_streams);
     node.must(200, "DELETE", "/_data_stream/logs-b", None);
     append(&node, 201, "logs-b", "new");
@@ -83,8 +80,7 @@ fn a_stream_that_was_made_anew_goes_back_as_the_refusal_says() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stream_goes_back_generation_by_generation_and_is_counted() {
+fn ci_a_stream_goes_back_generation_by_generation_and_is_counted() {
     let (old, node) = moved("", three_streams);
     old.intercept(|_| Some((503, Value::Null)));
     for id in ["2", "3", "4"] {
@@ -110,8 +106,7 @@ fn a_stream_goes_back_generation_by_generation_and_is_counted() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn finish_tells_the_delete_of_a_document_that_is_older_than_its_push_from_the_write_of_another_client() {
+fn ci_finish_tells_the_delete_of_a_document_that_is_older_than_its_push_from_the_write_of_another_client() {
     let (old, node) = moved("", three_streams);
     let streams = ["logs-b", "logs-c"];
     old.intercept(|_| Some((503, Value::Null)));
@@ -133,8 +128,7 @@ fn finish_tells_the_delete_of_a_document_that_is_older_than_its_push_from_the_wr
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rollback_does_not_show_a_deleted_backing_index_again() {
+fn ci_a_rollback_does_not_show_a_deleted_backing_index_again() {
     let (old, node) = moved("", three_streams);
     node.must(200, "DELETE", "/.ds-logs-a-000001", None);
 

@@ -27,8 +27,7 @@ fn undo_meanwhile(old: &Old, node: &TestNode, (method, target, body): Call, undo
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent() {
+fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent() {
     let (old, node) = moved("", |old| create(old, "moved", 1, 0));
     let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));
     let creation = json!({"settings": {"max_result_window": 20_000, "number_of_replicas": 0}});
@@ -46,8 +45,7 @@ fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent(
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_after_a_kill() {
+fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_after_a_kill() {
     let (old, mut node) = moved("", |old| create(old, "moved", 1, 0));
     let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));
     for (target, body, trace, undo, undo_body) in [

@@ -10,8 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster_tests::process::eventually;
 
 #[test]
-#[ignore = "ci"]
-fn sources_that_are_not_json_are_copied_and_one_beyond_repair_is_named() {
+fn ci_sources_that_are_not_json_are_copied_and_one_beyond_repair_is_named() {
     let old = Old::start();
     let node = node_beside(&old, "");
     old.replace(r#"{"a":"comment"}"#, br#"{/* "} */ "a": "comment"} // the end"#);
@@ -28,8 +27,7 @@ fn sources_that_are_not_json_are_copied_and_one_beyond_repair_is_named() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_read_only_index_moves_and_is_read_only_again_after_a_rollback() {
+fn ci_a_read_only_index_moves_and_is_read_only_again_after_a_rollback() {
     let (old, node) = moved("", |old| {
         for index in ["archive", "reopened"] {
             create(old, index, 1, 0);
@@ -49,8 +47,7 @@ fn a_read_only_index_moves_and_is_read_only_again_after_a_rollback() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_that_syncs_once_an_hour_moves_over_and_back() {
+fn ci_an_index_that_syncs_once_an_hour_moves_over_and_back() {
     let (old, node) = copied("", |old| {
         let settings = json!({"number_of_replicas": 0, "translog": {"durability": "async", "sync_interval": "1h"}});
         old.must(200, "PUT", "/a", Some(&json!({"settings": settings})));
@@ -76,8 +73,7 @@ fn an_index_that_syncs_once_an_hour_moves_over_and_back() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_closed_or_red_index_is_named_and_is_followed_once_it_can_be() {
+fn ci_a_closed_or_red_index_is_named_and_is_followed_once_it_can_be() {
     let old = Old::start();
     let node = node_beside(&old, "");
     for index in ["a", "shut"] {
@@ -97,8 +93,7 @@ fn a_closed_or_red_index_is_named_and_is_followed_once_it_can_be() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_plan_outlasts_a_busy_server_and_an_api_that_amazon_lacks_and_says_what_cannot_go_back() {
+fn ci_a_plan_outlasts_a_busy_server_and_an_api_that_amazon_lacks_and_says_what_cannot_go_back() {
     let old = Old::start();
     let node = node_beside(&old, "");
     old.node.must(200, "PUT", "/events", Some(&json!({"settings": {"index.append_only.enabled": true}})));
@@ -115,8 +110,7 @@ fn a_plan_outlasts_a_busy_server_and_an_api_that_amazon_lacks_and_says_what_cann
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_move_goes_on_without_a_followed_index_that_is_closed_and_a_later_wave_takes_it() {
+fn nightly_a_move_goes_on_without_a_followed_index_that_is_closed_and_a_later_wave_takes_it() {
     let (old, node) = copied("", |old| {
         for index in ["a", "shut"] {
             create(old, index, 1, 0);

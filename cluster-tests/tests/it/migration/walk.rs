@@ -44,8 +44,7 @@ fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> So
 }
 
 #[test]
-#[ignore = "nightly"]
-fn an_application_is_moved_over_back_and_over_again() {
+fn nightly_an_application_is_moved_over_back_and_over_again() {
     let old = Old::start();
     let node = node_beside(&old, "");
     let template = json!({"index_patterns": ["orders-*"], "template": {"settings": {"number_of_shards": 2, "number_of_replicas": 0}}});
@@ -78,8 +77,7 @@ fn an_application_is_moved_over_back_and_over_again() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_request_that_meets_another_change_of_its_migration_decides_again() {
+fn ci_a_request_that_meets_another_change_of_its_migration_decides_again() {
     let old = Old::start();
     let node = node_beside(&old, "");
     create(&old.node, "a", 1, 0);
@@ -100,8 +98,7 @@ fn a_request_that_meets_another_change_of_its_migration_decides_again() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
+fn ci_the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
     let old = Old::start();
     let node = node_beside(&old, "");
     old.node.must(200, "PUT", "/a", Some(&json!({"settings": {"auto_expand_replicas": "0-1"}, "aliases": {"current": {}}})));
@@ -144,8 +141,7 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_what_is_not_stopped() {
+fn ci_an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_what_is_not_stopped() {
     let old = Old::start();
     let node = node_beside(&old, "");
     create(&old.node, "a", 1, 0);
@@ -159,8 +155,7 @@ fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
+fn ci_a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
     let old = Old::start();
     let node = node_beside(&old, "");
     create(&old.node, "a", 1, 0);
@@ -183,8 +178,7 @@ fn a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_filtered_source_is_moved_only_if_that_is_accepted() {
+fn ci_a_filtered_source_is_moved_only_if_that_is_accepted() {
     let old = Old::start();
     let node = node_beside(&old, "");
     old.node.must(200, "PUT", "/a", Some(&json!({"mappings": {"_source": {"excludes": ["first"]}}})));
@@ -201,8 +195,7 @@ fn a_filtered_source_is_moved_only_if_that_is_accepted() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_plan_names_every_refusal_and_compare_every_difference() {
+fn ci_a_plan_names_every_refusal_and_compare_every_difference() {
     let old = Old::start();
     let node = node_beside(&old, "");
     for index in ["a", "taken"] {
@@ -239,8 +232,7 @@ fn a_plan_names_every_refusal_and_compare_every_difference() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_on() {
+fn nightly_a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_on() {
     let old = Old::start();
     let mut node = node_beside(&old, "");
     create(&old.node, "a", 1, 0);

@@ -19,8 +19,7 @@ fn is_closed(node: &TestNode, index: &str) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_closed_index_goes_back_closed_and_with_its_last_writes() {
+fn ci_a_closed_index_goes_back_closed_and_with_its_last_writes() {
     let (old, node) = moved("", two_indices);
     old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
     let closed = ["a", "new"].map(|name| {
@@ -42,8 +41,7 @@ fn a_closed_index_goes_back_closed_and_with_its_last_writes() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_name_that_is_taken_again_goes_back_and_the_deleted_index_is_kept() {
+fn ci_a_name_that_is_taken_again_goes_back_and_the_deleted_index_is_kept() {
     let (old, node) = moved("", two_indices);
     let deleted = sources(&node, "a");
     node.must(200, "DELETE", "/a", None);
@@ -69,8 +67,7 @@ fn a_name_that_is_taken_again_goes_back_and_the_deleted_index_is_kept() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
+fn ci_an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
     let (old, node) = moved("", two_indices);
     let (noted, was_created) = mpsc::channel();
     old.intercept(move |request| {
@@ -87,8 +84,7 @@ fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
+fn ci_finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
     const FOREIGN: &str = ".tandem-deleted-c-uuid-1";
     let (old, node) = moved("", two_indices);
     // The name of the record of the fence ends with the start of the migration, as that of a clone does.
@@ -107,8 +103,7 @@ fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
+fn ci_a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
     let (old, node) = moved("", two_indices);
     node.must(200, "POST", "/_plugins/_replication/b/_push/_pause", None);
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the push of [b] is paused"));
@@ -128,8 +123,7 @@ fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn unmapped_fields_and_new_analyzers_go_back_and_an_empty_namesake_is_not_taken_for_the_index() {
+fn ci_unmapped_fields_and_new_analyzers_go_back_and_an_empty_namesake_is_not_taken_for_the_index() {
     let (old, node) = moved("", two_indices);
     let put = |target: &str, status: u16, body: Value| drop(node.must(status, "PUT", target, Some(&body)));
     let typed = |kind: &str| json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"n": {"type": kind}}}});
@@ -163,8 +157,7 @@ fn unmapped_fields_and_new_analyzers_go_back_and_an_empty_namesake_is_not_taken_
 }
 
 #[test]
-#[ignore = "ci"]
-fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is_blocked() {
+fn ci_policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is_blocked() {
     let path = |id: &str| format!("/_plugins/_ism/policies/{id}");
     let states = json!([{"name": "s", "actions": [], "transitions": []}]);
     let policy = |text: &str| json!({"policy": {"description": text, "default_state": "s", "states": states}});

@@ -101,9 +101,9 @@ impl Drop for Machines {
     }
 }
 
+// Needs root and iproute2, for network namespaces.
 #[test]
-#[ignore = "nightly: needs root and iproute2, for network namespaces"]
-fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
+fn nightly_three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
     let settings = ["network.host: 0.0.0.0", "discovery.seed_hosts: [ash, birch, cedar]"];
     let mut machines = Machines::new(3);
     machines.update_dns();
@@ -127,9 +127,9 @@ fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
     });
 }
 
+// Needs root and iproute2, for network namespaces.
 #[test]
-#[ignore = "ci: needs root and iproute2, for network namespaces"]
-fn initial_nodes_may_be_host_names() {
+fn ci_initial_nodes_may_be_host_names() {
     let mut machines = Machines::new(3);
     machines.update_dns();
     let initial = "cluster.initial_cluster_manager_nodes: [ash.test, birch.test, cedar.test]";
@@ -137,9 +137,9 @@ fn initial_nodes_may_be_host_names() {
     machines.wait_for_cluster(&machines.addresses);
 }
 
+// Needs root and iproute2, for network namespaces.
 #[test]
-#[ignore = "ci: needs root and iproute2, for network namespaces"]
-fn nodes_wait_for_dns_to_have_their_names_and_say_what_they_wait_for() {
+fn ci_nodes_wait_for_dns_to_have_their_names_and_say_what_they_wait_for() {
     let mut machines = Machines::new(3);
     let initial = format!("cluster.initial_cluster_manager_nodes: [{}, '{}:9300', cedar]", machines.addresses[0], machines.addresses[1]);
     let stale = machines.addresses[2].clone() + "9";
@@ -155,9 +155,9 @@ fn nodes_wait_for_dns_to_have_their_names_and_say_what_they_wait_for() {
     machines.wait_for_cluster(&[machines.addresses[0].as_str(), &machines.addresses[1], "cedar"]);
 }
 
+// Needs root and iproute2, for network namespaces.
 #[test]
-#[ignore = "ci: needs root and iproute2, for network namespaces"]
-fn a_node_that_may_use_plain_http_keeps_its_first_password() {
+fn ci_a_node_that_may_use_plain_http_keeps_its_first_password() {
     let network = Network::create(1).unwrap_or_else(|error| panic!("network namespaces cannot be made here: {error}"));
     let mut node = TestNode::new(NODE, "plain", "plain-1", vec!["plugins.security.ssl.http.enabled=false".to_owned()]);
     node.put(network.place(0));

@@ -107,8 +107,7 @@ fn the_file_is_yaml_with_placeholders() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn settings_of_opensearch_are_obeyed_or_warned_of_once() {
+fn ci_settings_of_opensearch_are_obeyed_or_warned_of_once() {
     let place =
         Place::new(&[("thread_pool.write.size", "4"), ("gateway.recover_after_nodes", "2"), ("node.roles", "[data, ml]"), ("a.b", "c")]);
     place.write("opensearch.yml", "node.max_local_storage_nodes: 3\nthread_pool.write.size: 2\nopendistro_security.disabled: false\n");
@@ -137,8 +136,7 @@ fn one_message_says_all_that_must_change() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_folders_of_the_opensearch_image_are_used_but_never_its_data() {
+fn ci_the_folders_of_the_opensearch_image_are_used_but_never_its_data() {
     let place = Place::new(&[("TANDEM_IMAGE", "ROOT")]);
     assert_eq!(place.config().0["path.data"], json!(place.path("data")));
     place.write("usr/share/opensearch/data/lost+found/file", "");
@@ -160,8 +158,7 @@ fn the_folders_of_the_opensearch_image_are_used_but_never_its_data() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_container_of_an_earlier_release_keeps_its_data_and_ignores_what_it_ignored() {
+fn ci_a_container_of_an_earlier_release_keeps_its_data_and_ignores_what_it_ignored() {
     let place = Place::new(&[("TANDEM_IMAGE", "ROOT"), ("TANDEM_PATH_DATA", "ROOT/other"), ("azure.tenant", "a")]);
     earlier_data(&place.path("data"));
     let (values, warnings) = place.config();
@@ -170,8 +167,7 @@ fn a_container_of_an_earlier_release_keeps_its_data_and_ignores_what_it_ignored(
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_file_in_opensearch_path_conf_secures_the_node() {
+fn ci_a_file_in_opensearch_path_conf_secures_the_node() {
     let place = Place::new(&[]);
     let lines = [
         "plugins.security.ssl.transport: {pemcert_filepath: esnode.pem, pemkey_filepath: esnode-key.pem, pemtrustedcas_filepath: root-ca.pem}",
@@ -185,8 +181,7 @@ fn a_file_in_opensearch_path_conf_secures_the_node() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_node_of_an_earlier_release_starts_as_it_did() {
+fn ci_a_node_of_an_earlier_release_starts_as_it_did() {
     let place =
         Place::new(&[("OPENSEARCH_PATH_CONF", "ROOT/conf"), ("plugin.mandatory", "sql"), ("opendistro_security.disabled", "false")]);
     place.write("conf/opensearch.yml", "plugins.security.disabled: false");

@@ -28,8 +28,7 @@ fn a_declared_body_holds_no_memory() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn stalled_connections_leave_descriptors_for_shards_and_clients() {
+fn ci_stalled_connections_leave_descriptors_for_shards_and_clients() {
     let folder = tempfile::tempdir().unwrap();
     let limited = folder.path().join("limited");
     // A child process writes it: a descriptor of this process could be inherited by another test's fork, and make the file busy.

@@ -9,8 +9,7 @@ use tandem_cluster_tests::link::{Link, Shape};
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
+fn ci_a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
     let backups = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "m", &[&format!("path.repo={}", backups.path().display())]);
     node.must(201, "PUT", "/a/_doc/1?refresh", Some(&json!({})));
@@ -68,8 +67,7 @@ fn the_counters_of_a_node_do_not_fall_when_an_index_goes() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_scrape_calls_no_other_cluster() {
+fn ci_a_scrape_calls_no_other_cluster() {
     const SCRAPES: usize = 200;
     const LIMIT: Duration = Duration::from_secs(60);
     let (mut leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "scraped"));

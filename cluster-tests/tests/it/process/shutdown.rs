@@ -38,8 +38,7 @@ fn a_stopping_node_turns_not_ready_and_finishes_its_requests() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_request_that_never_ends_is_cut_after_the_grace_period() {
+fn ci_a_request_that_never_ends_is_cut_after_the_grace_period() {
     let mut node = TestNode::start_with(NODE, "cutting", &["node.shutdown.grace_period=500ms"]);
     let _write = unfinished_write(&node);
     let (code, took) = node.terminate();
@@ -47,8 +46,7 @@ fn a_request_that_never_ends_is_cut_after_the_grace_period() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stopping_cluster_manager_hands_over_its_role_and_its_primaries() {
+fn ci_a_stopping_cluster_manager_hands_over_its_role_and_its_primaries() {
     let mut cluster = TestCluster::start(NODE, "handing", 3);
     cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 2}})));
     cluster.wait_for_green();
@@ -65,8 +63,7 @@ fn a_stopping_cluster_manager_hands_over_its_role_and_its_primaries() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_stopping_node_waits_for_the_recovery_from_its_only_copy() {
+fn ci_a_stopping_node_waits_for_the_recovery_from_its_only_copy() {
     let cluster = TestCluster::start_with(NODE, "awaited", 3, &["node.shutdown.grace_period=5m"]);
     let set_rate = |node: &TestNode, rate: &str| {
         node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"indices.recovery.max_bytes_per_sec": rate}})));

@@ -13,8 +13,7 @@ fn protected() -> Clusters {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_is_not_ready_while_it_would_refuse_the_client_certificates_of_its_leader() {
+fn ci_a_standby_is_not_ready_while_it_would_refuse_the_client_certificates_of_its_leader() {
     let mut clusters = protected();
     let domain =
         json!({"order": 0, "http_authenticator": {"type": "clientcert", "challenge": false}, "authentication_backend": {"type": "noop"}});
@@ -35,8 +34,7 @@ fn a_standby_is_not_ready_while_it_would_refuse_the_client_certificates_of_its_l
 }
 
 #[test]
-#[ignore = "ci"]
-fn all_three_clusters_rotate_their_cas_while_the_pair_takes_writes() {
+fn ci_all_three_clusters_rotate_their_cas_while_the_pair_takes_writes() {
     let mut clusters = protected();
     for step in ["start", "switch", "finish"] {
         for node in [&clusters.east, &clusters.west, &clusters.witness] {
@@ -61,8 +59,7 @@ fn all_three_clusters_rotate_their_cas_while_the_pair_takes_writes() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_new_ca_issues_nothing_while_the_witness_has_not_confirmed_it() {
+fn nightly_a_new_ca_issues_nothing_while_the_witness_has_not_confirmed_it() {
     let mut clusters = protected();
     clusters.witness.kill();
     at(&clusters.east, "certs rotate start").ends_with(0);

@@ -75,8 +75,7 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
+fn ci_the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     let clusters = Clusters::start(|_| ());
     let (east, west) = (&clusters.east, &clusters.west);
     west.must(201, "PUT", "/stray/_doc/1", Some(&json!({})));
@@ -102,8 +101,7 @@ fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_failback_names_the_hidden_indices_that_stay_behind_and_so_do_both_doctors_afterwards() {
+fn ci_a_failback_names_the_hidden_indices_that_stay_behind_and_so_do_both_doctors_afterwards() {
     let mut clusters = Clusters::start(|_| ());
     let protect = format!("protect {} {} --without-standby continue", clusters.east.url(), clusters.west.url());
     clusters.east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
@@ -138,8 +136,7 @@ fn the_dry_run_of_a_group_names_all_that_is_missing() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_archive_is_offered_and_started_beside_a_standby() {
+fn ci_the_archive_is_offered_and_started_beside_a_standby() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     clusters.protect("--without-standby continue --archive vault").ends_with(1).says(&["snapshot repositories add"]);
@@ -154,8 +151,7 @@ fn the_archive_is_offered_and_started_beside_a_standby() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover() {
+fn nightly_a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| {
         let own = folder.path().join(node.name());
@@ -192,8 +188,7 @@ fn the_dry_run_tries_the_transport_ports() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_asynchronous_pair_stays_so_until_it_is_told_otherwise() {
+fn ci_an_asynchronous_pair_stays_so_until_it_is_told_otherwise() {
     let mut clusters = Clusters::start(|_| ());
     let max_loss = |node: &TestNode| node.must(200, "GET", &format!("{GROUP}/_failover"), None)["max_loss"].take();
     clusters.east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));

@@ -10,8 +10,7 @@ fn deleted_documents(node: &TestNode) -> u64 {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_force_merge_at_either_address_runs_in_both_regions_or_says_that_it_has_not() {
+fn ci_a_force_merge_at_either_address_runs_in_both_regions_or_says_that_it_has_not() {
     let clusters = Clusters::start(|_| ());
     let Clusters { east, west, .. } = &clusters;
     let lines: Vec<String> = (0..50).map(|id| format!("{}\n{{}}\n", json!({"index": {"_id": id.to_string()}}))).collect();
@@ -37,8 +36,7 @@ fn a_force_merge_at_either_address_runs_in_both_regions_or_says_that_it_has_not(
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_copy_whose_node_is_away_fails_the_merge_that_erases() {
+fn ci_a_copy_whose_node_is_away_fails_the_merge_that_erases() {
     let mut cluster = TestCluster::start(crate::NODE, "erasure", 3);
     cluster.any().must(200, "PUT", "/orders", Some(&json!({"settings": {"number_of_replicas": 2}})));
     cluster.wait_for_green();

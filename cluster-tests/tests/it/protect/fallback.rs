@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 
 #[test]
-#[ignore = "ci"]
-fn the_indices_of_a_group_fall_back_together_and_at_once_after_a_shutdown() {
+fn ci_the_indices_of_a_group_fall_back_together_and_at_once_after_a_shutdown() {
     let mut clusters = Clusters::start(|_| {});
     write(&clusters.east, 201, "/carts/_doc/1");
     clusters.east.must(200, "PUT", "/ledger", Some(&json!({"settings": {ALONE_AFTER.key: "-1"}})));

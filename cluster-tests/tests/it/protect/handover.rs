@@ -56,8 +56,7 @@ fn a_lost_shard_is_repaired_from_the_standby() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_full_leader_keeps_its_standby_in_sync_and_hands_over() {
+fn ci_a_full_leader_keeps_its_standby_in_sync_and_hands_over() {
     let clusters = Clusters::start(|_| {});
     let operator = Operator::protecting(&clusters, AUTOMATIC);
     let Clusters { east, west, .. } = &clusters;
@@ -71,8 +70,7 @@ fn a_full_leader_keeps_its_standby_in_sync_and_hands_over() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn without_a_witness_a_switchover_leaves_a_full_disk_and_a_lost_shard() {
+fn ci_without_a_witness_a_switchover_leaves_a_full_disk_and_a_lost_shard() {
     let clusters = Clusters::start(|_| {});
     let operator = Operator::protecting(&clusters, "--without-standby continue");
     let Clusters { east, west, .. } = &clusters;
@@ -88,8 +86,7 @@ fn without_a_witness_a_switchover_leaves_a_full_disk_and_a_lost_shard() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_switchover_names_a_lost_shard_whose_writes_the_standby_may_lack() {
+fn ci_a_switchover_names_a_lost_shard_whose_writes_the_standby_may_lack() {
     let clusters = Clusters::start(|_| {});
     let operator = Operator::protecting(&clusters, "--async");
     damage_orders(&clusters.east);
@@ -97,8 +94,7 @@ fn a_switchover_names_a_lost_shard_whose_writes_the_standby_may_lack() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_hands_over_before_it_exits_except_during_maintenance() {
+fn ci_a_leader_hands_over_before_it_exits_except_during_maintenance() {
     let mut clusters = Clusters::start(|_| {});
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
     clusters.east.stop_in_order();

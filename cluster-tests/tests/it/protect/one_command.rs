@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
+fn ci_a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
     let clusters = Clusters::start(TestNode::secure);
     let Clusters { east, west, witness, .. } = &clusters;
     let operator = Operator::new(&[east, west, witness]);
@@ -52,8 +51,7 @@ fn a_saved_url_needs_no_options_and_drills_and_deletions_need_no_group() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
+fn ci_a_restore_goes_to_the_leader_unless_the_standby_is_named() {
     let clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
     let restore = "tandem archive restore vault --indices 'orders*' --at '5 minutes ago' --yes";
@@ -65,8 +63,7 @@ fn a_restore_goes_to_the_leader_unless_the_standby_is_named() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_named_standby_with_a_witness_restores_only_under_names_that_the_pair_leaves_out() {
+fn ci_a_named_standby_with_a_witness_restores_only_under_names_that_the_pair_leaves_out() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
@@ -82,8 +79,7 @@ fn a_named_standby_with_a_witness_restores_only_under_names_that_the_pair_leaves
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_command_goes_to_the_leader_only_as_the_same_user() {
+fn ci_a_command_goes_to_the_leader_only_as_the_same_user() {
     let clusters = Clusters::start(TestNode::secure);
     let Clusters { east, west, .. } = &clusters;
     let operator = Operator::protecting(&clusters, "--without-standby continue");
@@ -111,8 +107,7 @@ fn a_command_goes_to_the_leader_only_as_the_same_user() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover() {
+fn ci_without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     let operator = Operator::protecting(&clusters, "--without-standby continue");
@@ -154,8 +149,7 @@ fn without_a_witness_every_command_of_the_leader_finds_it_also_after_a_failover(
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_without_its_standby_leads_alone_and_keeps_its_witness() {
+fn ci_a_leader_without_its_standby_leads_alone_and_keeps_its_witness() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
     clusters.west.kill();
@@ -167,8 +161,7 @@ fn a_leader_without_its_standby_leads_alone_and_keeps_its_witness() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_without_both_others_leads_alone_only_if_two_leaders_are_accepted() {
+fn ci_a_leader_without_both_others_leads_alone_only_if_two_leaders_are_accepted() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
     let lead_alone = |options: &str| operator.shell(&format!("tandem dr lead-alone --yes {options}"));

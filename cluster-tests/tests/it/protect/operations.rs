@@ -14,8 +14,7 @@ fn has_window(node: &TestNode) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
+fn ci_a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
     let clusters = Clusters::start(TestNode::secure);
     let Clusters { east, west, witness, .. } = &clusters;
     write(east, 201, "/orders/_doc/1");
@@ -69,8 +68,7 @@ fn a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_standby_that_was_down_respects_the_maintenance_window_until_it_ends() {
+fn nightly_a_standby_that_was_down_respects_the_maintenance_window_until_it_ends() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");
     clusters.protect("--without-standby stop").ends_with(0);
@@ -96,8 +94,7 @@ fn a_standby_that_was_down_respects_the_maintenance_window_until_it_ends() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn without_a_witness_a_failover_says_how_the_former_leader_rejoins() {
+fn ci_without_a_witness_a_failover_says_how_the_former_leader_rejoins() {
     let Clusters { mut east, west, .. } = Clusters::start(|_| ());
     write(&east, 201, "/orders/_doc/1");
     at(&east, &format!("protect {} {} --async", east.url(), west.url())).ends_with(0);
@@ -125,8 +122,7 @@ fn pause_resume_and_stop_need_no_body() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deletion_that_has_waited_at_a_former_leader_does_not_reach_the_new_one() {
+fn ci_a_deletion_that_has_waited_at_a_former_leader_does_not_reach_the_new_one() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");
     clusters.protect("--without-standby continue").ends_with(0);

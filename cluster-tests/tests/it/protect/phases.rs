@@ -130,8 +130,7 @@ fn the_headline_names_the_phase_and_no_advice_is_destructive() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_rejoin_that_copies_an_index_shows_its_progress() {
+fn ci_a_rejoin_that_copies_an_index_shows_its_progress() {
     const RATE: &str = "indices.recovery.max_bytes_per_sec";
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
@@ -156,8 +155,7 @@ fn a_rejoin_that_copies_an_index_shows_its_progress() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn advice_to_give_a_lost_site_up_comes_after_five_minutes() {
+fn nightly_advice_to_give_a_lost_site_up_comes_after_five_minutes() {
     const FIVE_MINUTES: Duration = Duration::from_secs(300);
     let [mut one, mut other] = [(); 2].map(|()| Clusters::start(|_| ()));
     for clusters in [&one, &other] {

@@ -28,8 +28,7 @@ fn restart_all(clusters: &mut Clusters) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn changed_addresses_are_stored_or_mended_and_readiness_opens_new_connections() {
+fn nightly_changed_addresses_are_stored_or_mended_and_readiness_opens_new_connections() {
     let mut clusters = Clusters::start(|_| {});
     let link = Link::to(&mut clusters.witness, Shape { delay: Duration::ZERO, megabits_per_second: 1_000 });
     restart(&mut clusters.witness);
@@ -73,8 +72,7 @@ fn pinned_cas(node: &TestNode, name: &str) -> usize {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_changed_ca_reaches_the_peers_and_protect_mends_one_that_they_missed() {
+fn nightly_a_changed_ca_reaches_the_peers_and_protect_mends_one_that_they_missed() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let generate = || NAMES.map(|_| Authority::generate().unwrap());

@@ -24,8 +24,7 @@ pub(super) fn wait_for_document(node: &TestNode, target: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_remedies_for_a_running_pair_work_from_either_cluster() {
+fn ci_the_remedies_for_a_running_pair_work_from_either_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| {
         node.secure();
@@ -79,8 +78,7 @@ fn the_remedies_for_a_running_pair_work_from_either_cluster() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history() {
+fn nightly_the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);
     let Clusters { east, west, .. } = &mut clusters;
@@ -101,8 +99,7 @@ fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history()
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
+fn nightly_the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;
@@ -134,8 +131,7 @@ fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
+fn nightly_the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
@@ -179,8 +175,7 @@ fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
+fn nightly_the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);
     let Clusters { east, west, witness, .. } = &mut clusters;
@@ -203,9 +198,9 @@ fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
     wait_until_leading(&west.client());
 }
 
+// Needs openssl.
 #[test]
-#[ignore = "ci: needs openssl"]
-fn the_remedy_for_an_expiring_certificate_loads_the_new_one() {
+fn ci_the_remedy_for_an_expiring_certificate_loads_the_new_one() {
     let mut clusters = Clusters::start(TestNode::secure);
     let operator = Operator::protecting(&clusters, STRICT);
     let files = tempfile::tempdir().unwrap();

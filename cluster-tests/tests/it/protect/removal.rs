@@ -29,8 +29,7 @@ fn assert_removed(clusters: &Clusters) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
+fn ci_a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| {
         node.secure();
@@ -93,8 +92,7 @@ fn a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn without_the_other_cluster_a_removal_needs_its_flags() {
+fn ci_without_the_other_cluster_a_removal_needs_its_flags() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");
     clusters.protect("--without-standby stop").ends_with(0);

@@ -48,8 +48,7 @@ fn a_former_leader_refuses_writes_from_its_start_and_rejoins_when_it_is_told() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair() {
+fn ci_the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair() {
     let (mut clusters, operator) = after_failover(|_| ());
     let Clusters { east, west, .. } = &mut clusters;
     east.restart();
@@ -69,8 +68,7 @@ fn the_refusal_outlasts_a_restart_without_the_successor_and_ends_with_the_pair()
 }
 
 #[test]
-#[ignore = "ci"]
-fn no_lifecycle_policy_deletes_what_only_a_former_leader_has() {
+fn ci_no_lifecycle_policy_deletes_what_only_a_former_leader_has() {
     let (mut clusters, operator) = after_failover(|east| {
         let policy = json!({"description": "", "default_state": "gone", "states": [{"name": "gone", "actions": [{"delete": {}}]}]});
         east.must(201, "PUT", "/_plugins/_ism/policies/p", Some(&json!({"policy": policy})));
@@ -87,8 +85,7 @@ fn no_lifecycle_policy_deletes_what_only_a_former_leader_has() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_that_starts_without_its_standby_leads() {
+fn ci_a_leader_that_starts_without_its_standby_leads() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--async");
     let claims_no_more = || operator.shell("tandem dr status --context east").printed.contains("and west follows asynchronously");

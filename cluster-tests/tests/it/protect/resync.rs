@@ -54,8 +54,7 @@ fn stall_resync(leader: &TestNode, standby: &mut TestNode) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_standby_resyncs_by_itself_once_it_has_room() {
+fn nightly_a_standby_resyncs_by_itself_once_it_has_room() {
     let mut clusters = start();
     write(&clusters.east, 201, "/carts/_doc/1");
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
@@ -80,8 +79,7 @@ fn a_standby_resyncs_by_itself_once_it_has_room() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_failover_during_a_resync_opens_the_old_copy() {
+fn nightly_a_failover_during_a_resync_opens_the_old_copy() {
     let mut clusters = start();
     Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;
@@ -97,8 +95,7 @@ fn a_failover_during_a_resync_opens_the_old_copy() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_resync_takes_nothing_from_a_leader_that_was_rolled_back_until_it_is_forced() {
+fn nightly_a_resync_takes_nothing_from_a_leader_that_was_rolled_back_until_it_is_forced() {
     let mut clusters = start();
     let operator = Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;

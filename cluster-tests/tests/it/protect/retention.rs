@@ -18,8 +18,7 @@ fn metric(node: &TestNode, name: &str) -> u64 {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_standby_deletes_with_its_leader_and_forwards_writes_with_a_full_disk() {
+fn ci_the_standby_deletes_with_its_leader_and_forwards_writes_with_a_full_disk() {
     let clusters = Clusters::start(|node| node.configure(["cluster.info.update.interval=10s".to_owned()]));
     let Clusters { east, west, .. } = &clusters;
     for index in ["logs-1", "logs-2", "logs-3", "logs-4", "other", "orders"] {
@@ -63,8 +62,7 @@ fn the_standby_deletes_with_its_leader_and_forwards_writes_with_a_full_disk() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn clusters_in_the_wrong_order_need_their_own_confirmation_and_the_aliases_come_back() {
+fn ci_clusters_in_the_wrong_order_need_their_own_confirmation_and_the_aliases_come_back() {
     let clusters = Clusters::start(|_| ());
     let Clusters { east, west, .. } = &clusters;
     // The test index has the name of the real one.

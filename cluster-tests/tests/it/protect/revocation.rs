@@ -23,8 +23,7 @@ fn await_refusal(by: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
+fn ci_outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
     let mut clusters = Clusters::start(TestNode::secure);
     let Clusters { east, west, .. } = &clusters;
     write(east, 201, "/orders/_doc/1");
@@ -92,8 +91,7 @@ fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_revocation_holds_without_certificates_and_after_a_switchover() {
+fn ci_a_revocation_holds_without_certificates_and_after_a_switchover() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");
     clusters.protect("--without-standby stop").ends_with(0);
@@ -128,8 +126,7 @@ fn a_revocation_holds_without_certificates_and_after_a_switchover() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_lost() {
+fn ci_the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_lost() {
     let mut clusters = Clusters::start(TestNode::secure);
     let token = json!({"name": "app", "cluster_permissions": ["cluster_monitor"]});
     let (_, token) = clusters.east.client().json("POST", &format!("{API}/apitokens"), Some(&token)).unwrap();

@@ -14,8 +14,7 @@ fn copied(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn what_is_copied_from_the_standby_makes_the_index_of_the_leader() {
+fn ci_what_is_copied_from_the_standby_makes_the_index_of_the_leader() {
     let clusters = Clusters::start(|_| ());
     let Clusters { east, west, .. } = &clusters;
     let settings =

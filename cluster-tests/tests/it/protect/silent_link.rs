@@ -14,8 +14,7 @@ use tandem_common::env::disk::DiskCondition;
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[test]
-#[ignore = "nightly"]
-fn a_cut_off_standby_refuses_while_its_leader_lives_and_serves_reads_once_that_is_lost() {
+fn nightly_a_cut_off_standby_refuses_while_its_leader_lives_and_serves_reads_once_that_is_lost() {
     let links = Mutex::new(Vec::new());
     let mut clusters = Clusters::start(|node| {
         if node.name() != "witness" {

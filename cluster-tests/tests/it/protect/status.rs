@@ -117,8 +117,7 @@ fn two_clusters_of_one_name_agree_and_a_remedy_reaches_the_right_one() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
+fn ci_the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
     let Clusters { east, west, witness, .. } = &mut clusters;
@@ -178,8 +177,7 @@ fn the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
+fn nightly_without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
     for options in ["--async", "--without-standby stop"] {
         let mut clusters = Clusters::start(|_| ());
         let operator = Operator::protecting(&clusters, options);
@@ -196,8 +194,7 @@ fn without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn writes_rollovers_and_deletions_do_not_change_the_status() {
+fn nightly_writes_rollovers_and_deletions_do_not_change_the_status() {
     let mut flaps = Vec::new();
     for options in ["--without-standby stop", "--without-standby continue --archive ./vault", "--async"] {
         let folder = tempfile::tempdir().unwrap();
@@ -229,8 +226,7 @@ fn writes_rollovers_and_deletions_do_not_change_the_status() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_built_in_roles_read_the_verdict_and_no_index_name() {
+fn ci_the_built_in_roles_read_the_verdict_and_no_index_name() {
     const PASSWORD: &str = "Of-1-long-passphrase!";
     const READERS: [&str; 3] =
         ["readall_and_monitor", "cross_cluster_replication_leader_full_access", "cross_cluster_replication_follower_full_access"];

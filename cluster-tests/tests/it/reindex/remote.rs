@@ -14,8 +14,7 @@ fn from(host: &str, password: &str) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn documents_come_over_tls_from_an_allowed_server_and_its_password_is_shown_nowhere() {
+fn ci_documents_come_over_tls_from_an_allowed_server_and_its_password_is_shown_nowhere() {
     let old = TestNode::start_secured(NODE, "reindex-old", &[]);
     fill(&old, "from", 10);
     let allowed = format!("reindex.remote.allowlist={}", old.url().trim_start_matches("https://"));
@@ -54,8 +53,7 @@ fn serve(listener: &TcpListener, answers: Vec<(u16, Value)>) -> JoinHandle<Vec<S
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
+fn ci_an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let settings = [&*format!("reindex.remote.whitelist={address}"), "reindex.remote.retry.initial_backoff=1ms"].map(str::to_owned);

@@ -8,8 +8,7 @@ use tandem_cluster_tests::process::TestNode;
 const PASSWORD: &str = "Quite-long-pass-4711";
 
 #[test]
-#[ignore = "ci"]
-fn a_user_copies_only_what_the_role_shows_and_never_writes_it_back() {
+fn ci_a_user_copies_only_what_the_role_shows_and_never_writes_it_back() {
     let node = TestNode::start_secured(NODE, "reindex-roles", &[]);
     fill(&node, "shared", 6);
     fill(&node, "private", 1);

@@ -18,8 +18,7 @@ fn wait_for_status(node: &TestNode, task: &str, what: &str, holds: impl Fn(&Valu
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_task_is_cancelled_or_rethrottled_from_another_node() {
+fn ci_a_task_is_cancelled_or_rethrottled_from_another_node() {
     let cluster = TestCluster::start(NODE, "reindex", 2);
     let (here, there) = (&cluster.nodes[0], &cluster.nodes[1]);
     fill(here, "from", 40);
@@ -42,8 +41,7 @@ fn a_task_is_cancelled_or_rethrottled_from_another_node() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_result_survives_a_restart_and_a_task_that_died_has_none() {
+fn ci_a_result_survives_a_restart_and_a_task_that_died_has_none() {
     let mut node = TestNode::start(NODE, "reindex-restart");
     fill(&node, "from", 10);
     // A request that is rejected for lack of resources is retried until it succeeds.

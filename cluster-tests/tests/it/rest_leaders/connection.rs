@@ -8,8 +8,7 @@ use std::net::TcpListener;
 use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode};
 
 #[test]
-#[ignore = "ci"]
-fn a_secured_leader_is_followed_by_a_reader_with_a_password_or_a_certificate() {
+fn ci_a_secured_leader_is_followed_by_a_reader_with_a_password_or_a_certificate() {
     let leader = TestNode::start_secured(NODE, "rest-secured-leader", &["plugins.security.authcz.admin_dn=CN=admin,OU=client,O=Tandem"]);
     create(&leader, "shop", 1);
     write(&leader, "shop", 0..30, 7);

@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually, replication_status};
 
 #[test]
-#[ignore = "ci"]
-fn a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
+fn ci_a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
     let leader = TestNode::start(NODE, "rest-group-leader");
     let follower = follower_of(&leader, "rest-group", "");
     follower.must(200, "POST", &format!("{API}/_autofollow"), Some(&json!({"leader_alias": "old", "name": "logs", "pattern": "logs-*"})));
@@ -43,8 +42,7 @@ fn a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_group_keeps_the_definitions_that_it_names_with_what_they_need() {
+fn ci_a_group_keeps_the_definitions_that_it_names_with_what_they_need() {
     let leader = TestNode::start(NODE, "rest-kept-leader");
     let follower = follower_of(&leader, "rest-kept", "");
     let template = |shards: u32| json!({"index_patterns": ["shop-*"], "composed_of": ["part"], "template": {"settings": {"number_of_shards": shards}}});

@@ -70,8 +70,7 @@ fn await_equal(leader: &TestNode, follower: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_is_followed_through_a_crash_and_a_pause_and_is_promoted_without_loss() {
+fn ci_an_index_is_followed_through_a_crash_and_a_pause_and_is_promoted_without_loss() {
     let leader = TestNode::start(NODE, "rest-leader");
     create(&leader, "shop", 2);
     write(&leader, "shop", 0..300, 7);
@@ -109,8 +108,7 @@ fn an_index_is_followed_through_a_crash_and_a_pause_and_is_promoted_without_loss
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_replica_of_the_follower_goes_on_where_its_primary_was() {
+fn ci_a_replica_of_the_follower_goes_on_where_its_primary_was() {
     let leader = TestNode::start(NODE, "rest-replicas-leader");
     create(&leader, "shop", 1);
     leader.must(200, "PUT", "/shop/_settings", Some(&json!({"number_of_replicas": 1})));
@@ -127,8 +125,7 @@ fn a_replica_of_the_follower_goes_on_where_its_primary_was() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn deletes_are_found_among_documents_that_count_as_several() {
+fn ci_deletes_are_found_among_documents_that_count_as_several() {
     let leader = TestNode::start(NODE, "rest-doc-count-leader");
     create(&leader, "shop", 1);
     write(&leader, "shop", 0..50, 7);
@@ -156,15 +153,13 @@ fn takes_an_equal_version(planted_bug: &str) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
-fn documents_are_not_ordered_by_their_versions() {
+fn ci_documents_are_not_ordered_by_their_versions() {
     assert!(takes_an_equal_version(""));
     assert!(!cfg!(debug_assertions) || !takes_an_equal_version("VersionCompared"), "the planted bug is found");
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_lost_leader_only_adds_lag_and_an_index_that_is_made_anew_pauses() {
+fn ci_a_lost_leader_only_adds_lag_and_an_index_that_is_made_anew_pauses() {
     let mut leader = TestNode::start(NODE, "rest-lost-leader");
     create(&leader, "shop", 1);
     write(&leader, "shop", 0..50, 7);

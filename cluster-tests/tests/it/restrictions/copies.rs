@@ -43,8 +43,7 @@ fn assert_restricted(node: &TestNode, reader: &Client, index: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn restores_and_resizes_keep_the_rules_until_an_administrator_lifts_them() {
+fn ci_restores_and_resizes_keep_the_rules_until_an_administrator_lifts_them() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "copies", &[&format!("path.repo={}", folder.path().display())]);
     let ann = restricted_reader(&node);
@@ -91,8 +90,7 @@ fn restores_and_resizes_keep_the_rules_until_an_administrator_lifts_them() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_keeps_the_rules_of_a_copy_and_learns_when_they_are_lifted() {
+fn ci_a_standby_keeps_the_rules_of_a_copy_and_learns_when_they_are_lifted() {
     let clusters = Clusters::start(TestNode::secure);
     restricted_reader(&clusters.east);
     clusters.east.must(200, "PUT", "/orders/_block/write", None);

@@ -62,8 +62,7 @@ fn ids(answer: &Value) -> Vec<&str> {
 
 /// The subtests share a cluster, because it takes longer to start than they take to run. Each index has a shard on both nodes.
 #[test]
-#[ignore = "ci"]
-fn a_user_reads_what_the_roles_allow_and_learns_nothing_of_the_rest() {
+fn ci_a_user_reads_what_the_roles_allow_and_learns_nothing_of_the_rest() {
     // The indices have no replicas, so a node must not be removed from the cluster just because the machine is busy.
     let patient = ["cluster.fault_detection.follower_check.timeout=20s", "cluster.fault_detection.leader_check.timeout=20s"];
     let cluster = TestCluster::start_secured(NODE, "restricted", 2, &patient);

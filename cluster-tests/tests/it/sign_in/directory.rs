@@ -44,8 +44,7 @@ fn talk(mut stream: TcpStream) -> std::io::Result<()> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
+fn ci_a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
     let (hanging, is_down) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::new(AtomicBool::new(false)));
     let (node, healthy) = (TestNode::start_secured(NODE, "directory", &[]), directory(&is_down));
     let configure = |hosts: &[&str], connect_timeout: u32| {

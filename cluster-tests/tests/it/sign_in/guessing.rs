@@ -9,8 +9,7 @@ use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn an_unknown_user_and_a_wrong_password_get_the_same_answer_for_the_same_work() {
+fn ci_an_unknown_user_and_a_wrong_password_get_the_same_answer_for_the_same_work() {
     let node = TestNode::start_secured(NODE, "timing", &["plugins.security.sign_in.backoff_max=0ms"]);
     node.must(201, "PUT", &api("internalusers/old"), Some(&json!({"hash": super::files::BCRYPT_HASH})));
     let clients = ["admin", "old", "nobody"].map(|name| node.client_as(name, "wrong"));
@@ -32,8 +31,7 @@ fn an_unknown_user_and_a_wrong_password_get_the_same_answer_for_the_same_work() 
 }
 
 #[test]
-#[ignore = "ci"]
-fn others_sign_in_while_somebody_guesses() {
+fn ci_others_sign_in_while_somebody_guesses() {
     let node = TestNode::start_secured(NODE, "guessing", &[]);
     let (warm, cold, guesser) = (node.client(), user(&node, "ann", &["all_access"]), node.client_as("admin", "wrong"));
     let (is_over, refused) = (AtomicBool::new(false), AtomicU32::new(0));
@@ -53,8 +51,7 @@ fn others_sign_in_while_somebody_guesses() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_body_of_an_unauthenticated_request_is_not_awaited() {
+fn ci_the_body_of_an_unauthenticated_request_is_not_awaited() {
     let mut node = TestNode::new(NODE, "stranger", "stranger-1", vec!["plugins.security.ssl.http.enabled=false".into()]);
     node.secure();
     node.spawn();

@@ -118,8 +118,7 @@ fn a_token_must_have_the_issuer_of_the_discovery_document_and_a_new_domain_an_au
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_lost_with_the_leader() {
+fn ci_a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_lost_with_the_leader() {
     let mut clusters = Clusters::start(TestNode::secure);
     let key = Key::new("first");
     let provider = Provider::start(&key);
@@ -149,8 +148,7 @@ fn a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_los
 }
 
 #[test]
-#[ignore = "ci"]
-fn tokens_are_accepted_while_only_the_address_for_the_console_is_unreachable() {
+fn ci_tokens_are_accepted_while_only_the_address_for_the_console_is_unreachable() {
     let node = TestNode::start_secured(NODE, "keys-without-discovery", &[]);
     let key = Key::new("first");
     let (internal, public) = (Provider::start(&key), Provider::start(&key));

@@ -12,8 +12,7 @@ use tandem_common::blocking;
 use tandem_common::env::fs;
 
 #[test]
-#[ignore = "ci"]
-fn the_scenarios_that_need_a_repository_pass() {
+fn ci_the_scenarios_that_need_a_repository_pass() {
     let store = Store::folder();
     let node = store.node("snapshot-scenarios");
     let root = crate_path("tests/it/snapshots/scenarios");
@@ -81,9 +80,9 @@ fn a_damaged_file_fails_its_restore_and_a_lost_one_is_copied_again() {
     assert_same(&node.documents("damaged"), &[]);
 }
 
+// Waits a minute for the primary.
 #[test]
-#[ignore = "nightly: waits a minute for the primary"]
-fn a_snapshot_ends_if_it_finds_the_only_copy_damaged() {
+fn nightly_a_snapshot_ends_if_it_finds_the_only_copy_damaged() {
     let store = Store::folder();
     let node = store.node("source-damage");
     store.register(&node, json!({}));

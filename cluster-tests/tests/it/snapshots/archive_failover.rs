@@ -47,8 +47,7 @@ fn bases(store: &Store) -> Vec<PathBuf> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn switchovers_upload_no_base_and_every_time_across_them_restores() {
+fn ci_switchovers_upload_no_base_and_every_time_across_them_restores() {
     let store = Store::folder();
     let mut nodes = pair(&store, &json!({"encrypt": true}));
     let first = timeline(&nodes[0]);
@@ -79,8 +78,7 @@ fn switchovers_upload_no_base_and_every_time_across_them_restores() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_commands_show_one_range_across_a_switchover() {
+fn ci_the_commands_show_one_range_across_a_switchover() {
     let store = Store::folder();
     let [east, west] = pair(&store, &json!({}));
     let first = east.must(200, "GET", &format!("{ARCHIVE}/_repository/r"), None)["timelines"][0]["from_millis"].as_i64().unwrap();
@@ -94,8 +92,7 @@ fn the_commands_show_one_range_across_a_switchover() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn removing_the_plain_timelines_oldest_first_leaves_none_of_their_bases() {
+fn ci_removing_the_plain_timelines_oldest_first_leaves_none_of_their_bases() {
     let store = Store::folder();
     let [east, west] = pair(&store, &json!({}));
     let first = timeline(&east);
@@ -114,8 +111,7 @@ fn removing_the_plain_timelines_oldest_first_leaves_none_of_their_bases() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
+fn ci_a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
     let store = Store::folder();
     let [mut east, mut west] = pair(&store, &json!({}));
     let stored = bases(&store);
@@ -157,8 +153,7 @@ fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_that_has_missed_the_switch_to_encryption_encrypts_after_its_promotion() {
+fn ci_a_standby_that_has_missed_the_switch_to_encryption_encrypts_after_its_promotion() {
     let store = Store::folder();
     let [mut east, west] = pair(&store, &json!({}));
     west.must(200, "POST", &format!("{GROUP}/_pause"), None);
@@ -172,8 +167,7 @@ fn a_standby_that_has_missed_the_switch_to_encryption_encrypts_after_its_promoti
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_without_a_connection_to_its_standby_encrypts_and_the_standby_continues() {
+fn ci_a_leader_without_a_connection_to_its_standby_encrypts_and_the_standby_continues() {
     let store = Store::folder();
     let [mut east, west] = pair(&store, &json!({}));
     east.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": null}})));

@@ -16,8 +16,7 @@ fn objects(store: &Store, part: &str) -> Vec<PathBuf> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn encryption_stores_new_bases_that_only_the_key_restores() {
+fn ci_encryption_stores_new_bases_that_only_the_key_restores() {
     let store = Store::folder();
     let node = node_with_repository(&store, "encrypted");
     index_with_base(&node, "books", 1, 8_000);
@@ -54,8 +53,7 @@ fn encryption_stores_new_bases_that_only_the_key_restores() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_copy_without_its_record_and_its_newest_packs_names_the_last_whole_time() {
+fn ci_a_copy_without_its_record_and_its_newest_packs_names_the_last_whole_time() {
     let store = Store::folder();
     let node = node_with_repository(&store, "lagging");
     create_index(&node, "books", 1, 0);
@@ -83,8 +81,7 @@ fn a_copy_without_its_record_and_its_newest_packs_names_the_last_whole_time() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_restore_reads_either_a_pack_index_or_its_marks() {
+fn ci_a_restore_reads_either_a_pack_index_or_its_marks() {
     let store = Store::folder();
     let node = node_with_repository(&store, "indexed");
     create_index(&node, "books", 2, 0);

@@ -53,8 +53,7 @@ fn restored_count(node: &TestNode, mut body: Value) -> u64 {
 }
 
 #[test]
-#[ignore = "ci"]
-fn times_within_an_outage_restore_from_a_bucket_that_may_not_delete() {
+fn ci_times_within_an_outage_restore_from_a_bucket_that_may_not_delete() {
     let bucket = Bucket::start();
     let node = node_with_keys("outage", &bucket);
     bucket.fail(|request| (request.method == "DELETE").then(|| refusal(403, "AccessDenied", "no")));
@@ -125,8 +124,7 @@ fn a_start_says_what_is_readable_and_what_will_be_lost() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn another_cluster_expires_by_its_own_retention_and_restores_what_the_writer_has_given_up() {
+fn ci_another_cluster_expires_by_its_own_retention_and_restores_what_the_writer_has_given_up() {
     let store = Store::folder();
     let node = store.node("writer");
     let keeper = store.node("keeper");
@@ -159,8 +157,7 @@ fn another_cluster_expires_by_its_own_retention_and_restores_what_the_writer_has
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_plan_for_a_time_that_the_archive_has_writes_nothing() {
+fn ci_a_plan_for_a_time_that_the_archive_has_writes_nothing() {
     let store = Store::folder();
     let node = store.node("patient");
     store.register(&node, json!({}));

@@ -31,8 +31,7 @@ fn listed(node: &TestNode, index: &str) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deletion_is_undone_after_a_purge_and_through_an_alias_a_pattern_or_a_data_stream() {
+fn ci_a_deletion_is_undone_after_a_purge_and_through_an_alias_a_pattern_or_a_data_stream() {
     let store = Store::new();
     let node = node_with_repository(&store, "by-query");
     start_archive(&node);
@@ -74,8 +73,7 @@ fn a_deletion_is_undone_after_a_purge_and_through_an_alias_a_pattern_or_a_data_s
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_throttled_deletion_is_one_event_even_if_it_is_sent_to_the_standby() {
+fn ci_a_throttled_deletion_is_one_event_even_if_it_is_sent_to_the_standby() {
     let store = Store::new();
     let east = node_with_repository(&store, "east");
     let west = store.node("west");
@@ -102,8 +100,7 @@ fn a_throttled_deletion_is_one_event_even_if_it_is_sent_to_the_standby() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deletion_needs_no_repository_and_its_record_survives_a_crash() {
+fn ci_a_deletion_needs_no_repository_and_its_record_survives_a_crash() {
     let store = Store::folder();
     let mut node = node_with_repository(&store, "unreachable");
     create_index(&node, "books", 1, 0);

@@ -43,8 +43,7 @@ fn file(folder: &TempDir, name: &str, text: &str) -> String {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_snapshot_outlasts_damage_on_the_way_and_passing_errors() {
+fn ci_a_snapshot_outlasts_damage_on_the_way_and_passing_errors() {
     let bucket = Bucket::start();
     let node = node_with_keys("cloud-faults", &bucket);
     register(&node, 200, "s3", json!({"base_path": "a b/ü", "canned_acl": "private", "storage_class": "standard_ia"}));
@@ -82,8 +81,7 @@ fn a_snapshot_outlasts_damage_on_the_way_and_passing_errors() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_store_that_cannot_hold_snapshots_is_refused_in_its_own_words() {
+fn ci_a_store_that_cannot_hold_snapshots_is_refused_in_its_own_words() {
     let bucket = Bucket::start();
     let node = node_with_keys("cloud-refusals", &bucket);
     for (part, answer, reason) in [
@@ -99,8 +97,7 @@ fn a_store_that_cannot_hold_snapshots_is_refused_in_its_own_words() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_expected_owner_goes_with_every_request_and_the_kms_context_with_every_new_object() {
+fn ci_the_expected_owner_goes_with_every_request_and_the_kms_context_with_every_new_object() {
     let bucket = Bucket::start();
     let node = node_with_keys("cloud-owner", &bucket);
     bucket.fail(|request| {
@@ -153,8 +150,7 @@ fn hand_out(request: &mut Request) -> Option<(u16, String)> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_role_is_used_only_where_the_settings_ask_for_it() {
+fn ci_a_role_is_used_only_where_the_settings_ask_for_it() {
     let (bucket, services, folder) = (Bucket::start(), Bucket::start(), tempfile::tempdir().unwrap());
     services.fail(hand_out);
     let (token, pod) = (file(&folder, "token", "from-file"), format!("{}/pod", services.url()));
@@ -204,8 +200,7 @@ fn a_role_is_used_only_where_the_settings_ask_for_it() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn google_cloud_storage_and_s3_are_reached_through_a_proxy() {
+fn ci_google_cloud_storage_and_s3_are_reached_through_a_proxy() {
     let (proxy, services, folder) = (Bucket::start(), Bucket::start(), tempfile::tempdir().unwrap());
     services.fail(hand_out);
     let (closed, password) = (format!("http://127.0.0.1:{}", free_port()), file(&folder, "proxy", "ann:hush\n"));

@@ -86,8 +86,7 @@ fn only_the_deleted_documents_come_back_and_no_later_change_is_undone() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_document_keeps_its_version_so_that_the_next_external_one_is_accepted() {
+fn ci_a_document_keeps_its_version_so_that_the_next_external_one_is_accepted() {
     let store = Store::folder();
     let node = node_with_repository(&store, "versions");
     let put = |status: u16, version: u64| {
@@ -106,8 +105,7 @@ fn a_document_keeps_its_version_so_that_the_next_external_one_is_accepted() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_time_chooses_the_request_and_a_new_index_or_a_running_request_is_refused() {
+fn ci_a_time_chooses_the_request_and_a_new_index_or_a_running_request_is_refused() {
     let store = Store::new();
     let node = node_with_repository(&store, "choice");
     start_archive(&node);
@@ -140,8 +138,7 @@ fn a_time_chooses_the_request_and_a_new_index_or_a_running_request_is_refused() 
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_time_finds_its_request_behind_a_hundred_later_ones() {
+fn ci_a_time_finds_its_request_behind_a_hundred_later_ones() {
     let store = Store::folder();
     let node = node_with_repository(&store, "buried");
     start_archive(&node);
@@ -162,8 +159,7 @@ fn a_time_finds_its_request_behind_a_hundred_later_ones() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_time_before_the_archive_is_refused() {
+fn ci_a_time_before_the_archive_is_refused() {
     let store = Store::folder();
     let node = node_with_repository(&store, "early");
     index_with_base(&node, "books", 1, 16);
@@ -174,8 +170,7 @@ fn a_time_before_the_archive_is_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn writes_and_deletes_during_the_restore_win_on_every_node() {
+fn ci_writes_and_deletes_during_the_restore_win_on_every_node() {
     let store = Store::folder();
     let cluster = TestCluster::start_with(NODE, "racing", 2, &store.node_settings().iter().map(String::as_str).collect::<Vec<_>>());
     let node = &cluster.nodes[0];
@@ -213,8 +208,7 @@ fn writes_and_deletes_during_the_restore_win_on_every_node() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_deletion_before_a_failover_is_undone_at_the_new_leader_and_reaches_its_standby() {
+fn ci_a_deletion_before_a_failover_is_undone_at_the_new_leader_and_reaches_its_standby() {
     let store = Store::folder();
     let [east, west] = pair(&store, &json!({"encrypt": true}));
     assert_eq!(delete_all(&east, "shop-1"), 390);
@@ -239,8 +233,7 @@ fn a_deletion_before_a_failover_is_undone_at_the_new_leader_and_reaches_its_stan
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_refused_time_names_the_last_whole_one_and_a_snapshot_says_that_it_is_not_encrypted() {
+fn ci_a_refused_time_names_the_last_whole_one_and_a_snapshot_says_that_it_is_not_encrypted() {
     let store = Store::folder();
     let node = node_with_repository(&store, "whole");
     create_index(&node, "books", 2, 0);

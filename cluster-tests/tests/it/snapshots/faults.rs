@@ -113,8 +113,7 @@ fn await_restores(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_successful_snapshot_restores_completely_whichever_node_fails() {
+fn ci_a_successful_snapshot_restores_completely_whichever_node_fails() {
     let (store, full) = (Store::new(), std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full"));
     // From its own namespace a node could not reach an S3 server on the loopback address.
     let own_network = full && store.s3_endpoint.is_none();

@@ -5,8 +5,7 @@ use serde_json::{Value, json};
 use tandem_cluster_tests::process::{assert_same, eventually, follow, level, replication_status};
 
 #[test]
-#[ignore = "ci"]
-fn the_follower_of_a_restored_leader_pauses_and_recovers_by_delta_resync() {
+fn ci_the_follower_of_a_restored_leader_pauses_and_recovers_by_delta_resync() {
     let store = Store::folder();
     let (leader, follower) = (store.node("snapshot-leader"), store.node("snapshot-follower"));
     [&leader, &follower].into_iter().for_each(|node| store.register(node, json!({})));

@@ -30,8 +30,7 @@ fn write_while_listing(node: &TestNode, repositories: &[&str]) -> Vec<TcpStream>
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_hung_mount_holds_up_only_its_own_repository() {
+fn ci_a_hung_mount_holds_up_only_its_own_repository() {
     let store = Store::folder();
     let mut node = store.node("hung-mount");
     create_index(&node, "a", 1, 0);
@@ -57,8 +56,7 @@ fn a_hung_mount_holds_up_only_its_own_repository() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_hung_file_of_credentials_holds_up_no_write() {
+fn ci_a_hung_file_of_credentials_holds_up_no_write() {
     for setting in ["credentials_file", "identity_token_file"] {
         let (bucket, folder) = (Bucket::start(), tempfile::tempdir().unwrap());
         let pipe = folder.path().join("pipe");
@@ -73,8 +71,7 @@ fn a_hung_file_of_credentials_holds_up_no_write() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_scrape_calls_no_repository() {
+fn ci_a_scrape_calls_no_repository() {
     const SCRAPES: usize = 10;
     let bucket = Bucket::start();
     let node = node_with_keys("scraped", &bucket);

@@ -223,8 +223,7 @@ fn what_is_deleted_or_closed_while_the_repository_is_away_reaches_the_archive_af
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_archive_renews_the_base_of_a_quiet_shard_after_a_merge_has_erased_a_document() {
+fn ci_the_archive_renews_the_base_of_a_quiet_shard_after_a_merge_has_erased_a_document() {
     let store = Store::folder();
     let node = node_with_repository(&store, "erased");
     let bases = || {

@@ -26,8 +26,7 @@ fn explained(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_policy_takes_snapshots_and_deletes_only_its_own_old_ones() {
+fn ci_a_policy_takes_snapshots_and_deletes_only_its_own_old_ones() {
     let store = Store::new();
     let mut node = store.node("snapshot-policy");
     create_index(&node, "a", 1, 0);

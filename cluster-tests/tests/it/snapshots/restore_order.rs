@@ -108,8 +108,7 @@ fn write_indices_serve_and_roll_over_while_older_indices_are_still_coming() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_policy_runs_on_a_whole_index_while_other_managed_indices_are_still_coming() {
+fn ci_a_policy_runs_on_a_whole_index_while_other_managed_indices_are_still_coming() {
     let store = Store::folder();
     lost_cluster(&store, 2, |node| {
         let waits = json!({"name": "waits", "transitions": [{"state_name": "ends", "conditions": {"min_doc_count": DOCUMENTS + 1}}]});
@@ -134,8 +133,7 @@ fn a_policy_runs_on_a_whole_index_while_other_managed_indices_are_still_coming()
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_restore_waits_for_a_repository_that_is_away() {
+fn ci_a_restore_waits_for_a_repository_that_is_away() {
     let store = Store::folder();
     lost_cluster(&store, 3, |_| {});
     let node = empty_node(&store, "300kb");
@@ -158,8 +156,7 @@ fn a_restore_waits_for_a_repository_that_is_away() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_damaged_old_index_takes_no_write_and_costs_no_other_index() {
+fn ci_a_damaged_old_index_takes_no_write_and_costs_no_other_index() {
     let store = Store::folder();
     lost_cluster(&store, 2, |_| {});
     let file = largest_base_file(&store);
@@ -190,8 +187,7 @@ fn a_damaged_old_index_takes_no_write_and_costs_no_other_index() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_partial_restore_goes_without_an_index_that_has_lost_a_file() {
+fn ci_a_partial_restore_goes_without_an_index_that_has_lost_a_file() {
     let store = Store::folder();
     lost_cluster(&store, 2, |_| {});
     std::fs::remove_file(largest_base_file(&store)).unwrap();

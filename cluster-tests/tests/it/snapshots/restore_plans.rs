@@ -23,8 +23,7 @@ fn assert_warns(node: &TestNode, body: &Value, parts: &[&str]) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn an_index_comes_back_with_its_synonyms_dictionary_and_decompounder_files() {
+fn ci_an_index_comes_back_with_its_synonyms_dictionary_and_decompounder_files() {
     let store = Store::new();
     let config = tempfile::tempdir().unwrap();
     fs::create_dir_all(config.path().join("hunspell/de")).unwrap();
@@ -72,8 +71,7 @@ fn an_index_comes_back_with_its_synonyms_dictionary_and_decompounder_files() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_plan_names_who_gets_back_in_and_a_whole_cluster_disables_them() {
+fn ci_a_plan_names_who_gets_back_in_and_a_whole_cluster_disables_them() {
     let store = Store::new();
     let settings = store.node_settings();
     let [original, empty] = ["original", "empty"].map(|name| {
@@ -171,8 +169,7 @@ fn relay(mut client: TcpStream, address: &str) -> io::Result<()> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_command_works_behind_a_load_balancer_takes_typed_times_and_ignores_later_objects() {
+fn ci_the_command_works_behind_a_load_balancer_takes_typed_times_and_ignores_later_objects() {
     let store = Store::folder();
     let original = node_with_repository(&store, "original");
     create_index(&original, "books", 1, 0);

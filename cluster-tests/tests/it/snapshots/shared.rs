@@ -7,8 +7,7 @@ use tandem_cluster_tests::process::assert_same;
 
 /// Each snapshot builds on one that the other cluster is deleting at that time.
 #[test]
-#[ignore = "ci"]
-fn one_cluster_takes_snapshots_while_another_deletes_their_bases_and_cleans_up() {
+fn ci_one_cluster_takes_snapshots_while_another_deletes_their_bases_and_cleans_up() {
     let rounds = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { 100 } else { 4 };
     let store = Store::new();
     let (east, west) = (store.node("snapshot-east"), store.node("snapshot-west"));

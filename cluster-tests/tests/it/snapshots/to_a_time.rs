@@ -75,8 +75,7 @@ pub(super) fn files_below(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_whole_cluster_comes_back_as_it_was_and_stays_quiet_beside_its_original() {
+fn ci_a_whole_cluster_comes_back_as_it_was_and_stays_quiet_beside_its_original() {
     let store = Store::new();
     let settings = store.node_settings();
     let secured = |name: &str| {
@@ -198,8 +197,7 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_latest_deletion_is_undone_at_once_and_the_others_are_named() {
+fn ci_the_latest_deletion_is_undone_at_once_and_the_others_are_named() {
     let store = Store::new();
     let node = node_with_repository(&store, "at-once");
     start_archive(&node);
@@ -261,8 +259,7 @@ fn the_repository_moves_only_while_the_archive_is_stopped_and_its_past_is_found_
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
+fn ci_a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
     let store = Store::folder();
     let node = node_with_repository(&store, "damage");
     index_with_base(&node, "books", 1, 2_000);
@@ -301,8 +298,7 @@ fn a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_restore_outlives_the_cluster_manager_that_began_it() {
+fn nightly_a_restore_outlives_the_cluster_manager_that_began_it() {
     let store = Store::new();
     let original = node_with_repository(&store, "lost");
     index_with_base(&original, "books", 3, 16_000);

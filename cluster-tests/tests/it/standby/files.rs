@@ -12,8 +12,7 @@ fn tokens(node: &TestNode, index: &str) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is_too_large() {
+fn ci_a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is_too_large() {
     let folder = tempfile::tempdir().unwrap();
     let write = |path: &str, text: &str| std::fs::write(folder.path().join(path), text).unwrap();
     let [mut east, mut west] = start(|node| {
@@ -63,8 +62,7 @@ fn a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_reloads_updateable_synonyms_when_their_copy_changes() {
+fn ci_a_standby_reloads_updateable_synonyms_when_their_copy_changes() {
     let folder = tempfile::tempdir().unwrap();
     let write = |path: &str, text: &str| std::fs::write(folder.path().join(path), text).unwrap();
     let [east, west] = start(|node| {

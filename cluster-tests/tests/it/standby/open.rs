@@ -29,8 +29,7 @@ fn lifecycle(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_has_every_acknowledged_definition_and_gives_them_back_after_a_failover() {
+fn ci_a_standby_has_every_acknowledged_definition_and_gives_them_back_after_a_failover() {
     let repositories = tempfile::tempdir().unwrap();
     let [mut east, west] = start(|node| node.configure([format!("path.repo={}", repositories.path().display())]));
     connect(&east, &west);
@@ -99,8 +98,7 @@ fn a_standby_has_every_acknowledged_definition_and_gives_them_back_after_a_failo
 }
 
 #[test]
-#[ignore = "ci"]
-fn both_clusters_must_allow_their_only_standby_group_and_a_change_without_the_standby_is_not_acknowledged() {
+fn ci_both_clusters_must_allow_their_only_standby_group_and_a_change_without_the_standby_is_not_acknowledged() {
     let [east, west] = start(|_| {});
     connect(&east, &west);
     let request = format!("PUT {GROUP}");

@@ -222,8 +222,7 @@ impl World {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_preflight_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
+fn nightly_a_preflight_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
     let mut world = World::start();
     for (loss, preflight) in LOSSES {
         world.take(loss);

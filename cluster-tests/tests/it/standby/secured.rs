@@ -147,8 +147,7 @@ fn only_an_administrator_makes_a_standby_and_the_leader_cannot_lock_it_or_replic
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_is_not_ready_without_its_roles_on_the_leader_or_the_trust_of_a_third_cluster() {
+fn ci_a_standby_is_not_ready_without_its_roles_on_the_leader_or_the_trust_of_a_third_cluster() {
     let ([mut east, west], archive) = (start(TestNode::secure), TestNode::start_secured(NODE, "archive", &[]));
     let add_archive = |node: &TestNode| {
         let invitation = archive.must(200, "POST", &format!("{API}/remote_clusters/_invite"), Some(&json!({"roles": ["all_access"]})));
@@ -208,8 +207,7 @@ fn a_secured_and_an_open_cluster_are_not_standbys_of_each_other() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_leader_that_is_replaced_becomes_the_standby_without_a_person() {
+fn ci_a_leader_that_is_replaced_becomes_the_standby_without_a_person() {
     let regions = Regions::start_secured();
     let [east, west] = &regions.sides;
     allow(east, west);
@@ -263,8 +261,7 @@ fn after_a_failover_dashboards_finds_its_tenants_and_channels() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn deleted_definitions_are_restored_in_either_cluster_by_whoever_may_create_them() {
+fn ci_deleted_definitions_are_restored_in_either_cluster_by_whoever_may_create_them() {
     let [mut east, west] = start(TestNode::secure);
     pair(&east, &west);
     allow(&east, &west);

@@ -10,8 +10,7 @@ use tandem_state::FEATURE_LEVEL;
 const INDICES: [&str; 3] = ["kinds", "eighth", "tenth"];
 
 #[test]
-#[ignore = "ci"]
-fn what_one_program_has_written_is_followed_and_opened_by_the_other() {
+fn ci_what_one_program_has_written_is_followed_and_opened_by_the_other() {
     let mut sample = Sample::open(FEATURE_LEVEL);
     sample.assert_answers();
     for index in INDICES {

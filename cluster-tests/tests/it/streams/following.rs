@@ -6,8 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually, level};
 
 #[test]
-#[ignore = "ci"]
-fn a_shipper_keeps_writing_to_the_promoted_stream() {
+fn ci_a_shipper_keeps_writing_to_the_promoted_stream() {
     let (leader, follower) = (TestNode::start(NODE, "stream-leader"), TestNode::start(NODE, "stream-follower"));
     let line = json!({"@timestamp": 1});
     put_stream_template(&leader, 0);

@@ -44,8 +44,7 @@ fn set_copy_rate(node: &TestNode, rate: Option<&str>) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_split_and_a_shrink_finish_although_a_node_dies() {
+fn ci_a_split_and_a_shrink_finish_although_a_node_dies() {
     let mut cluster = TestCluster::start(NODE, "resize", 3);
     let mapping = json!({"properties": {"id": {"type": "keyword"}, "parts": {"type": "nested"}}});
     let settings = json!({"number_of_shards": 4, "auto_expand_replicas": "0-all", "index.unassigned.node_left.delayed_timeout": "0"});

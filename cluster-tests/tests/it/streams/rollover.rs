@@ -16,8 +16,7 @@ fn write(node: &TestNode, name: &str) -> u64 {
 }
 
 #[test]
-#[ignore = "ci"]
-fn no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
+fn ci_no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
     let cluster = TestCluster::start(NODE, "rollover", 3);
     put_stream_template(cluster.any(), 1);
     cluster.any().must(200, "PUT", "/_data_stream/logs", None);

@@ -10,8 +10,7 @@ const SOON: Duration = Duration::from_secs(15);
 
 /// Two nodes with four shards each, so that half of the streams are relayed.
 #[test]
-#[ignore = "ci"]
-fn silent_streams_are_as_alive_as_their_connection_and_answer_when_asked() {
+fn ci_silent_streams_are_as_alive_as_their_connection_and_answer_when_asked() {
     let pair = Pair::start("heartbeat", &Shape { more_nodes: 1, settings: json!({"number_of_shards": 8}), ..Shape::default() });
     let (east, west) = (pair.east.any(), pair.west.any());
     west.pause();

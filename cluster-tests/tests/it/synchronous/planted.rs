@@ -20,8 +20,7 @@ fn with_replicas(bug: &str) -> Shape<'_> {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn confirming_what_is_not_on_enough_disks_is_found() {
+fn nightly_confirming_what_is_not_on_enough_disks_is_found() {
     is_found("ConfirmedOnReceipt", plain, |pair| {
         pair.withhold_confirmations();
         pair.write_unconfirmed("a");
@@ -30,8 +29,7 @@ fn confirming_what_is_not_on_enough_disks_is_found() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_conflict_with_an_unconfirmed_write_is_found() {
+fn nightly_a_conflict_with_an_unconfirmed_write_is_found() {
     is_found("ConflictNotConfirmed", plain, |pair| {
         pair.withhold_confirmations();
         pair.write_unconfirmed("a");
@@ -40,8 +38,7 @@ fn a_conflict_with_an_unconfirmed_write_is_found() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn answering_a_retry_after_a_failover_alone_is_found() {
+fn nightly_answering_a_retry_after_a_failover_alone_is_found() {
     is_found("ReplayAnsweredAlone", with_replicas, |pair| {
         pair.withhold_confirmations();
         let primary = pair.east.primary_of("w", 0);
@@ -56,8 +53,7 @@ fn answering_a_retry_after_a_failover_alone_is_found() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn confirming_after_a_promotion_is_found() {
+fn nightly_confirming_after_a_promotion_is_found() {
     is_found("ConfirmedAfterPromotion", plain, |pair| {
         pair.promote();
         write(pair.east.any(), "/w/_doc/a?timeout=10s").status == 201

@@ -107,8 +107,7 @@ fn self_signed_like_a_node() -> Issued {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn each_call_is_open_only_to_its_intended_callers() {
+async fn ci_each_call_is_open_only_to_its_intended_callers() {
     let (node, paired) = (TestNode::start_secured(NODE, "called", &[]), TestNode::start_secured(NODE, "paired", &[]));
     pair(&node, &paired);
     let [own, theirs] = [&node, &paired].map(|node| node.must(200, "GET", "/", None)["cluster_uuid"].as_str().unwrap().to_owned());
@@ -146,8 +145,7 @@ async fn each_call_is_open_only_to_its_intended_callers() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_caller_without_a_certificate_may_send_only_a_little() {
+fn ci_a_caller_without_a_certificate_may_send_only_a_little() {
     use std::io::Write as _;
     const PREFACE_AND_SETTINGS: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
     /// Far more than the buffers of both sockets hold.

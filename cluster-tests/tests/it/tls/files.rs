@@ -31,8 +31,7 @@ fn node(folder: &Path, name: &str, more: &[String]) -> TestNode {
 }
 
 #[test]
-#[ignore = "ci"]
-fn certificate_files_identify_nodes_and_are_reloaded_on_change() {
+fn ci_certificate_files_identify_nodes_and_are_reloaded_on_change() {
     let (folder, authority) = (tempfile::tempdir().unwrap(), Authority::generate().unwrap());
     let folder = folder.path();
     for (name, host) in [("a", "127.0.0.1"), ("b", "localhost"), ("c", "127.0.0.1")] {

@@ -46,8 +46,7 @@ fn a_node_joins_by_a_token_that_works_once() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_generated_ca_is_rotated_under_load_and_a_used_token_may_stay_configured() {
+fn ci_the_generated_ca_is_rotated_under_load_and_a_used_token_may_stay_configured() {
     let mut first = TestNode::new(NODE, "tokens", "a", vec!["cluster.initial_cluster_manager_nodes=a".to_owned()]);
     first.secure();
     first.restart();
@@ -77,8 +76,7 @@ fn the_generated_ca_is_rotated_under_load_and_a_used_token_may_stay_configured()
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_initial_nodes_join_by_their_first_password_until_the_cluster_is_complete() {
+fn ci_the_initial_nodes_join_by_their_first_password_until_the_cluster_is_complete() {
     let initial = "cluster.initial_cluster_manager_nodes=a,b";
     let mut first = TestNode::new(NODE, "tokens", "a", vec![initial.to_owned()]);
     first.secure();
@@ -101,8 +99,7 @@ fn the_initial_nodes_join_by_their_first_password_until_the_cluster_is_complete(
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_command_line_needs_no_options_on_the_host_of_a_node_and_stays_secured() {
+fn ci_the_command_line_needs_no_options_on_the_host_of_a_node_and_stays_secured() {
     let mut node = TestNode::new(NODE, "local", "a", Vec::new());
     tandem(&node, &["certs", "init"]).unwrap();
     let url = node.url().replace("http:", "https:");
@@ -129,8 +126,7 @@ fn serial_numbers(node: &TestNode) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "ci"]
-fn certificates_renew_themselves_under_load() {
+fn ci_certificates_renew_themselves_under_load() {
     let cluster = TestCluster::start_secured(NODE, "renewed", 2, &["plugins.security.ssl.generated.lifetime=9s"]);
     let node = cluster.any();
     node.must(200, "PUT", "/load", Some(&json!({"settings": {"number_of_shards": 2}})));

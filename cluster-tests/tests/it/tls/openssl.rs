@@ -102,9 +102,9 @@ impl Pki {
     }
 }
 
+// Needs OpenSSL 3.
 #[test]
-#[ignore = "ci: needs OpenSSL 3"]
-fn a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further() {
+fn ci_a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further() {
     let (pki, host) = (Pki::new(), "-subj /CN=store -addext subjectAltName=DNS:store.test");
     pki.self_signed("own", host);
     pki.self_signed("twin", host);
@@ -132,9 +132,9 @@ fn a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further() 
     }
 }
 
+// Needs OpenSSL 3.
 #[test]
-#[ignore = "ci: needs OpenSSL 3"]
-fn an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
+fn ci_an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
     let pki = Pki::new();
     pki.self_signed("namesake", "-subj /CN=root");
     pki.issue("middle", "ca", "-subj /CN=middle");
@@ -177,9 +177,9 @@ fn an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
     }
 }
 
+// Needs OpenSSL 3.
 #[test]
-#[ignore = "ci: needs OpenSSL 3"]
-fn nodes_without_a_subject_are_known_by_their_dns_names() {
+fn ci_nodes_without_a_subject_are_known_by_their_dns_names() {
     let pki = Pki::new();
     // Names that are numbers resolve without a name server.
     let many: String = (2..12).map(|number| format!("DNS:127.0.0.{number},")).collect();
@@ -208,9 +208,9 @@ fn nodes_without_a_subject_are_known_by_their_dns_names() {
     eventually(LIMIT, "the wrong host is explained", || first.log().contains("is for [127.0.0.9], not for [127.0.0.1]; `openssl req"));
 }
 
+// Needs OpenSSL 3.
 #[test]
-#[ignore = "ci: needs OpenSSL 3"]
-fn nodes_share_a_self_signed_certificate_and_a_bad_one_is_explained() {
+fn ci_nodes_share_a_self_signed_certificate_and_a_bad_one_is_explained() {
     let (pki, host) = (Pki::new(), "-subj /CN=search -addext subjectAltName=IP:127.0.0.1");
     pki.self_signed("shared", host);
     let mut first = pki.node("shared", "shared", &[]);

@@ -19,8 +19,7 @@ fn replicates(leader: &TestNode, follower: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_code_pairs_two_clusters_once_and_for_both_directions() {
+fn ci_a_code_pairs_two_clusters_once_and_for_both_directions() {
     let [east, west, third] = ["east", "west", "third"].map(|name| TestNode::start_secured(NODE, name, &[]));
     let add = |node: &TestNode, code: &str| remote(node, &["add", "leader", &east.seed(), "--code", code]);
     assert!(remote(&west, &["add", "leader", &east.seed()]).unwrap_err().contains("needs a pairing code"));

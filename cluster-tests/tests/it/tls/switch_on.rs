@@ -7,8 +7,7 @@ use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
-#[ignore = "ci"]
-fn security_is_turned_on_node_by_node_under_load() {
+fn ci_security_is_turned_on_node_by_node_under_load() {
     let mut cluster = TestCluster::start(NODE, "switched", 3);
     cluster.any().must(200, "PUT", "/load", Some(&json!({"settings": {"number_of_shards": 2}})));
     cluster.wait_for_green();

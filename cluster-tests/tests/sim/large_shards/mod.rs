@@ -61,8 +61,7 @@ fn verify(follower: &Side, scans: u32) -> Value {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_verification_keeps_its_pin_while_the_follower_reads() {
+fn nightly_a_verification_keeps_its_pin_while_the_follower_reads() {
     simulate(|leader, follower| {
         follow_logs(leader, follower);
         // Only the bisection needs the pin again, so the sides must differ: the follower misses a deletion.
@@ -80,8 +79,7 @@ fn a_verification_keeps_its_pin_while_the_follower_reads() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_verification_waits_while_the_leader_reads() {
+fn nightly_a_verification_waits_while_the_leader_reads() {
     simulate(|leader, follower| {
         follow_logs(leader, follower);
         leader.set_scan_time(SCAN);
@@ -91,8 +89,7 @@ fn a_verification_waits_while_the_leader_reads() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_delta_resync_waits_while_its_source_visits_every_document() {
+fn nightly_a_delta_resync_waits_while_its_source_visits_every_document() {
     simulate(|old, new| {
         follow_logs(old, new);
         let promoted = new.client.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["logs"]})));
@@ -110,8 +107,7 @@ fn a_delta_resync_waits_while_its_source_visits_every_document() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_bootstrap_waits_while_the_leader_verifies_its_files() {
+fn nightly_a_bootstrap_waits_while_the_leader_verifies_its_files() {
     simulate(|leader, follower| {
         create_logs(leader);
         leader.set_scan_time(SCAN);

@@ -33,32 +33,28 @@ fn assert_survived(seeds: &[u64]) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn writes_resume_when_the_disk_of_the_leader_is_full() {
+fn ci_writes_resume_when_the_disk_of_the_leader_is_full() {
     let fault = GrayFault { kind: GrayKind::FullDisk, at_leader: true, one_node: false };
     let position = GrayFault::all().iter().position(|other| *other == fault).unwrap();
     assert_survived(&[position as u64 + 1]);
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_standby_gets_every_write_while_one_node_of_the_leader_is_stalled_or_silent() {
+fn ci_the_standby_gets_every_write_while_one_node_of_the_leader_is_stalled_or_silent() {
     let is_chosen = |fault: &GrayFault| fault.at_leader && fault.one_node && matches!(fault.kind, GrayKind::StalledDisk | GrayKind::Silent);
     let seeds = (1..).zip(GrayFault::all()).filter(|(_, fault)| is_chosen(fault)).map(|(seed, _)| seed);
     assert_survived(&seeds.collect::<Vec<_>>());
 }
 
 #[test]
-#[ignore = "ci"]
-fn no_stale_read_is_served_by_a_node_that_has_lost_its_cluster_or_a_leader_behind_a_firewall() {
+fn ci_no_stale_read_is_served_by_a_node_that_has_lost_its_cluster_or_a_leader_behind_a_firewall() {
     let is_chosen = |fault: &GrayFault| fault.at_leader && matches!(fault.kind, GrayKind::CutFromCluster | GrayKind::Firewalled);
     let seeds = (1..).zip(GrayFault::all()).filter(|(_, fault)| is_chosen(fault)).map(|(seed, _)| seed);
     assert_survived(&seeds.collect::<Vec<_>>());
 }
 
 #[test]
-#[ignore = "nightly"]
-fn writes_resume_after_every_gray_failure() {
+fn nightly_writes_resume_after_every_gray_failure() {
     let last = (GrayFault::all().len() * SEEDS_PER_FAULT) as u64;
     assert_survived(&given_seeds().unwrap_or_else(|| (1..=last).collect()));
 }

@@ -100,8 +100,7 @@ fn regions_keep_their_promises_whatever_the_seed() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn regions_of_three_nodes_keep_their_promises() {
+fn ci_regions_of_three_nodes_keep_their_promises() {
     assert_promises_kept(&large_seeds());
 }
 
@@ -121,14 +120,12 @@ fn assert_pair_survives(cases: &[(&str, &str, u64)]) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_write_in_flight_is_answered_at_a_block_and_at_a_shutdown() {
+fn ci_a_write_in_flight_is_answered_at_a_block_and_at_a_shutdown() {
     assert_pair_survives(&[("WritesBlocked", "Strict", 2), ("LeaderShutDown", "Strict", 3), ("LeaderShutDown", "Strict", 4)]);
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_switchover_ends_soon_when_either_cluster_is_lost() {
+fn ci_a_switchover_ends_soon_when_either_cluster_is_lost() {
     assert_pair_survives(&[("FollowerLostInSwitchover", "Alone", 2), ("LeaderLostInSwitchover", "Strict", 2)]);
 }
 
@@ -148,8 +145,7 @@ fn assert_promises_kept(seeds: &[u64]) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn two_runs_of_a_seed_are_identical() {
+fn ci_two_runs_of_a_seed_are_identical() {
     let seed = seeds()[0];
     let [first, second]: [Child; 2] = [seed; 2].map(|seed| children::run_test(ONE_SEED, seed, &[]));
     let differs = first.trace.lines().zip(second.trace.lines()).find(|(one, other)| one != other);
@@ -174,66 +170,56 @@ fn is_found(bug: &str, changes: &Value, expected: &str) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn confirming_before_the_disk_has_it_is_found() {
+fn nightly_confirming_before_the_disk_has_it_is_found() {
     is_found("ConfirmedOnReceipt", &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}), "Lost");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn answering_a_replay_without_the_follower_is_found() {
+fn nightly_answering_a_replay_without_the_follower_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["RetriesThenBothLost"], "forwards": true, "lease_millis": 1_000, "pause_millis": 50});
     is_found("ReplayAnsweredAlone", &plan, "Lost");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn answering_a_conflict_without_the_follower_is_found() {
+fn nightly_answering_a_conflict_without_the_follower_is_found() {
     is_found("ConflictNotConfirmed", &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}), "Lost");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn going_on_alone_before_the_voters_know_is_found() {
+fn nightly_going_on_alone_before_the_voters_know_is_found() {
     is_found("AloneBeforeHeirs", &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}), "Lost");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn counting_the_lead_from_the_answer_is_found() {
+fn nightly_counting_the_lead_from_the_answer_is_found() {
     let plan = json!({"mode": "Lossy", "faults": ["LeaderSlowThenCutOff"], "lease_millis": 4_000, "distance_millis": 0});
     is_found("LeadCountedFromAnswer", &plan, "TwoLeaders");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn voting_while_a_granted_lead_runs_is_found() {
+fn nightly_voting_while_a_granted_lead_runs_is_found() {
     let plan = json!({"mode": "Lossy", "faults": ["LinkCutThenWitnessRestarts"], "lease_millis": 3_000});
     is_found("VoterForgetsItsWait", &plan, "TwoLeaders");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn checking_the_lead_only_before_a_wait_is_found() {
+fn nightly_checking_the_lead_only_before_a_wait_is_found() {
     is_found("LeadCheckedBeforeWait", &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}), "TwoLeaders");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn confirming_after_a_promotion_is_found() {
+fn nightly_confirming_after_a_promotion_is_found() {
     is_found("ConfirmedAfterPromotion", &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}), "Lost");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn forwarding_again_under_new_ids_is_found() {
+fn nightly_forwarding_again_under_new_ids_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["LeaderLost"], "forwards": true, "distance_millis": 30, "pause_millis": 50});
     is_found("ForwardedUnderNewId", &plan, "AppliedTwice");
 }
 
 #[test]
-#[ignore = "nightly"]
-fn a_status_that_trusts_the_cached_sync_state_is_found() {
+fn nightly_a_status_that_trusts_the_cached_sync_state_is_found() {
     is_found(
         "CachedSyncStateTrusted",
         &json!({"mode": "AloneByHand", "faults": ["LinkCutThenLeaderLost"], "is_pair": true}),

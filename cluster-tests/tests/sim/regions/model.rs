@@ -67,8 +67,7 @@ fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
 
 /// The clone makes followers of its own for the indices that it lacks. In about half of the seeds the leader comes to wait for those.
 #[test]
-#[ignore = "nightly"]
-fn a_follower_that_is_kept_becomes_an_heir_after_its_clone_has_copied_an_index() {
+fn nightly_a_follower_that_is_kept_becomes_an_heir_after_its_clone_has_copied_an_index() {
     let plan = json!({"nodes": 1, "south": false, "faults": ["FollowerCloned"], "changes": ["Create"]}).to_string();
     for seed in 1..=6 {
         let child = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan)]);
@@ -98,15 +97,13 @@ fn at_each_step(faults: &[Fault]) -> Vec<(AlterStep, Fault)> {
 }
 
 #[test]
-#[ignore = "ci: slow"]
-fn an_alter_survives_a_restart_and_a_failover() {
+fn ci_an_alter_survives_a_restart_and_a_failover() {
     let failovers = [AlterStep::Verify, AlterStep::Switch, AlterStep::Done].map(|step| (step, Fault::LeaderKilled));
     alter_survives(1, &[&failovers[..], &[(AlterStep::Copy, Fault::NodeKilled)]].concat());
 }
 
 #[test]
-#[ignore = "nightly"]
-fn an_alter_survives_each_fault_at_each_step() {
+fn nightly_an_alter_survives_each_fault_at_each_step() {
     let faults = Plan::simulated(0).alter_faults;
     let mut cases = at_each_step(&faults);
     // Each seed meets another instant of the switch.
@@ -115,8 +112,7 @@ fn an_alter_survives_each_fault_at_each_step() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn an_alter_survives_kills_in_clusters_of_three() {
+fn nightly_an_alter_survives_kills_in_clusters_of_three() {
     alter_survives(3, &at_each_step(&[Fault::NodeKilled, Fault::NodeKilled, Fault::LeaderKilled]));
 }
 
@@ -146,31 +142,26 @@ fn is_found_under(bug: &str, fault: &str, changes: &Value) {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn acknowledging_metadata_without_the_follower_is_found() {
+fn nightly_acknowledging_metadata_without_the_follower_is_found() {
     is_found("AliasesOneByOne", &json!(["SwapAlias"]));
 }
 
 #[test]
-#[ignore = "nightly"]
-fn keeping_an_index_that_the_leader_lacks_is_found() {
+fn nightly_keeping_an_index_that_the_leader_lacks_is_found() {
     is_found("StrayIndexKept", &json!(["Create", "Delete"]));
 }
 
 #[test]
-#[ignore = "nightly"]
-fn keeping_a_deleted_definition_on_the_standby_is_found() {
+fn nightly_keeping_a_deleted_definition_on_the_standby_is_found() {
     is_found("StandbyKeepsDeleted", &json!(["Define", "Undefine"]));
 }
 
 #[test]
-#[ignore = "nightly"]
-fn taking_an_old_copy_for_the_heir_is_found() {
+fn nightly_taking_an_old_copy_for_the_heir_is_found() {
     is_found_under("CopiesTrusted", "FollowerFromOldCopy", &json!(["Write"]));
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_vote_of_a_witness_from_the_past_is_found() {
+fn nightly_the_vote_of_a_witness_from_the_past_is_found() {
     is_found_under("CopyVotesAtOnce", "WitnessFromOldCopy", &json!(["Write"]));
 }

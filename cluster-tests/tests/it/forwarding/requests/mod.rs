@@ -63,8 +63,7 @@ fn next_page(page: &Value) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
+fn ci_a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
     let (east, west) = open_pair();
     let refused = west.must(403, "PUT", "/shop-a", None);
     assert!(reason(&refused).contains(ALLOWED), "{refused}");
@@ -125,8 +124,7 @@ fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
+fn ci_a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
     let (east, west) = open_pair();
     allow_requests(&east, &west);
     east.must(200, "PUT", "/shop-orders/_settings", Some(&json!({"refresh_interval": "-1"})));
@@ -170,8 +168,7 @@ fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
+fn ci_a_standby_that_is_behind_lets_the_leader_answer_reads() {
     let (east, west) = open_pair();
     allow_requests(&east, &west);
     follow_as_standby(&west, "alone_after", json!("1s"));
@@ -187,8 +184,7 @@ fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn without_a_leader_a_client_gets_a_status_that_it_repeats_and_the_promoted_standby_answers_itself() {
+fn ci_without_a_leader_a_client_gets_a_status_that_it_repeats_and_the_promoted_standby_answers_itself() {
     let (mut east, west) = open_pair();
     allow_requests(&east, &west);
     east.kill();

@@ -11,8 +11,7 @@ const API: &str = "/_plugins/_security/api";
 const PASSWORD: &str = "blue-Tulip-47-river";
 
 #[test]
-#[ignore = "ci"]
-fn a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() {
+fn ci_a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() {
     let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
     pair(&east, &west);
     east.must(200, "POST", "/_remote/_add", Some(&json!({"alias": "west", "seeds": [west.seed()]})));

@@ -495,8 +495,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "ci"]
-    fn the_vote_survives_any_single_bit_flip() {
+    fn ci_the_vote_survives_any_single_bit_flip() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
         let (before, vote) = (Vote::new(2, 7), Vote::new_committed(3, 7));

@@ -153,21 +153,18 @@ fn the_status_is_true_and_the_fences_hold_after_any_two_events() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_status_is_true_and_the_fences_hold_in_longer_histories() {
+fn nightly_the_status_is_true_and_the_fences_hold_in_longer_histories() {
     let bound = |name, default| std::env::var(name).map_or(default, |text: String| text.parse().unwrap());
     assert_safe(bound("TANDEM_MODEL_EVENTS", 2), bound("TANDEM_MODEL_RACES", 1));
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_status_is_true_and_the_fences_hold_after_any_three_events() {
+fn nightly_the_status_is_true_and_the_fences_hold_after_any_three_events() {
     assert_safe(3, 0);
 }
 
 #[test]
-#[ignore = "nightly"]
-fn the_search_finds_each_planted_bug() {
+fn nightly_the_search_finds_each_planted_bug() {
     for bug in [
         Bug::NewIndexFenceUnguarded,
         Bug::FencesClearedTogether,

@@ -304,8 +304,7 @@ fn only_a_leader_that_was_replaced_refuses_writes_after_any_four_events() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn only_a_leader_that_was_replaced_refuses_writes_after_any_eight_events() {
+fn nightly_only_a_leader_that_was_replaced_refuses_writes_after_any_eight_events() {
     assert_eq!(Search { events: 8, bug: None }.run(), None);
 }
 

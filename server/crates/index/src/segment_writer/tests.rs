@@ -224,8 +224,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
     #[test]
-    #[ignore = "nightly"]
-    fn the_output_is_identical_to_that_of_tantivy(documents in prop::collection::vec(prop::collection::vec(value(), 0..8), 1..300)) {
+    fn nightly_the_output_is_identical_to_that_of_tantivy(documents in prop::collection::vec(prop::collection::vec(value(), 0..8), 1..300)) {
         prop_assert_eq!(differences(&documents), [""; 0]);
     }
 }

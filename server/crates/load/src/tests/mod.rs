@@ -121,8 +121,7 @@ fn files_as_people_save_them_give_the_documents_of_a_clean_one() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn the_size_of_chunks_changes_nothing() {
+fn ci_the_size_of_chunks_changes_nothing() {
     let padding = "x".repeat(300 << 10);
     let table = format!("a,b\r\n{padding},0\r\n{}", "\"é\"\"\r\n😀\",1\r\nx,2,long\r\n".repeat(20));
     let array = format!("[{{\"a\":\"{padding}\"}},\r\n{}7]", "{\"a\": \"é\\\"}😀\"},\r\n".repeat(20));

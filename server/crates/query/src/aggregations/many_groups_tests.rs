@@ -121,8 +121,7 @@ fn response(shard: &ShardSearcher, body: &Value, copies: usize) -> Value {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn random_top_groups_are_those_of_the_general_methods() {
+fn nightly_random_top_groups_are_those_of_the_general_methods() {
     let (documents, random) = (documents(1), &mut Random(2));
     let (fast, mut general) = (shard(&documents), shard(&documents));
     general.thresholds = &GENERAL;

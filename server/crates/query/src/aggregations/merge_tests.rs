@@ -84,8 +84,7 @@ fn is_close(a: &Value, b: &Value) -> bool {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn shards_merge_in_any_order_and_grouping() {
+fn nightly_shards_merge_in_any_order_and_grouping() {
     let mut runner = TestRunner::new_with_rng(Config::with_cases(12), TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]));
     let cases = (prop::collection::vec((document(), 0_usize..4), 0..40), any::<bool>());
     let result = runner.run(&cases, |(documents, is_grouped)| {

@@ -235,8 +235,7 @@ fn aggregate(shard: &ShardSearcher, body: &Value, bytes_max: u64) -> tandem_comm
 }
 
 #[test]
-#[ignore = "ci"]
-fn random_aggregations_give_what_the_model_does() {
+fn ci_random_aggregations_give_what_the_model_does() {
     for seed in 0..4 {
         let random = &mut Random(seed);
         let (shard, documents) = shard(random, 3_000);

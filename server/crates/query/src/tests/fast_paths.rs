@@ -157,8 +157,7 @@ pub(crate) fn with(body: &Value, more: Value) -> Value {
 }
 
 #[test]
-#[ignore = "ci"]
-fn every_fast_path_gives_the_same_result_as_a_plain_scan() {
+fn ci_every_fast_path_gives_the_same_result_as_a_plain_scan() {
     for seed in 0..12 {
         let random = &mut Random(seed);
         let count = *random.of(&[40, 700, 1_500]);

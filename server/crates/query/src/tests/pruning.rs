@@ -172,14 +172,12 @@ fn pruned_and_unpruned_searches_give_the_same_hits() {
 }
 
 #[test]
-#[ignore = "ci"]
-fn pruned_and_unpruned_searches_give_the_same_hits_across_windows() {
+fn ci_pruned_and_unpruned_searches_give_the_same_hits_across_windows() {
     compare_searches(1, &[(8_500, 10), (700, 4), (500, 90)], 70);
 }
 
 #[test]
-#[ignore = "nightly"]
-fn pruned_and_unpruned_searches_give_the_same_hits_for_many_seeds() {
+fn nightly_pruned_and_unpruned_searches_give_the_same_hits_for_many_seeds() {
     for seed in 2..8 {
         compare_searches(seed, &[(4_700, 12), (600, 60), (30, 5)], 200);
     }

@@ -253,8 +253,7 @@ mod tests {
 
     proptest! {
         #[test]
-        #[ignore = "ci"]
-        fn a_set_behaves_like_a_set(a in proptest::collection::vec((0i64..300_000, 1i64..3000), 0..20),
+        fn ci_a_set_behaves_like_a_set(a in proptest::collection::vec((0i64..300_000, 1i64..3000), 0..20),
                                     b in proptest::collection::vec((0i64..300_000, 1i64..3000), 0..20), bytes_max in 1usize..30_000) {
             let numbers = |runs: &[(i64, i64)]| runs.iter().flat_map(|(start, length)| *start..start + length).collect::<BTreeSet<_>>();
             let (one, two) = (numbers(&a), numbers(&b));

@@ -114,8 +114,7 @@ async fn a_store_opens_without_reading_its_data_unless_it_is_to_be_checked() {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn damage_is_neither_copied_nor_merged() {
+async fn ci_damage_is_neither_copied_nor_merged() {
     let store = LargeStore::new().await;
     let file = store.file(".store");
     let shard = store.open().await.unwrap();

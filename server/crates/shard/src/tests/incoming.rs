@@ -133,8 +133,7 @@ async fn a_file_of_the_same_name_and_length_with_other_contents_is_not_reused() 
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn a_copy_can_be_completed_after_a_power_cut_at_any_point() {
+async fn ci_a_copy_can_be_completed_after_a_power_cut_at_any_point() {
     let there = tempfile::tempdir().unwrap();
     let (store, source, lease, _) = source_for(there.path()).await;
     let expected = delta::digest::of_all(&source.searcher());

@@ -104,8 +104,7 @@ fn point_searches(n: usize) -> Vec<Value> {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn the_first_use_of_a_field_reads_a_small_part_of_it() {
+async fn ci_the_first_use_of_a_field_reads_a_small_part_of_it() {
     let wide = WideStore::of(100_000).await;
     // Each of the three dictionaries is a third of its file, and a column of numbers has eight bytes for each document.
     let (of_dictionary, of_column) = (wide.bytes_of(".term") / 6, 400_000);
@@ -140,8 +139,7 @@ async fn the_first_use_of_a_field_reads_a_small_part_of_it() {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn no_answer_and_no_write_rests_on_a_block_of_garbage() {
+async fn ci_no_answer_and_no_write_rests_on_a_block_of_garbage() {
     let wide = WideStore::of(8_000).await;
     let mut searches: Vec<Value> = [10, 4_712, 7_990].into_iter().flat_map(point_searches).collect();
     searches.extend([
@@ -214,8 +212,7 @@ async fn no_answer_and_no_write_rests_on_a_block_of_garbage() {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn linked_files_are_not_read_and_neither_are_those_of_a_store_after_a_power_cut() {
+async fn ci_linked_files_are_not_read_and_neither_are_those_of_a_store_after_a_power_cut() {
     // Without the time for which deletes are remembered, the translog is empty after a flush.
     let wide = WideStore { store: TestStore::new().with("index.gc_deletes", "0s"), documents: 40_000 };
     let disk = TestDisk::install(wide.store.path()).unwrap();

@@ -157,8 +157,7 @@ async fn run(steps: Vec<Do>) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
     #[test]
-    #[ignore = "ci"]
-    fn a_shard_behaves_like_a_map(steps in proptest::collection::vec(step(), 1..40)) {
+    fn ci_a_shard_behaves_like_a_map(steps in proptest::collection::vec(step(), 1..40)) {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         runtime.block_on(run(steps));
     }

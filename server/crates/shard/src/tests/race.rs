@@ -3,8 +3,7 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "ci"]
-async fn a_commit_that_is_taken_under_load_holds_each_document_once() {
+async fn ci_a_commit_that_is_taken_under_load_holds_each_document_once() {
     let here = TestStore::new();
     let leader = here.primary().await;
     let stop = AtomicBool::new(false);

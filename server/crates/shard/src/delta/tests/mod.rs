@@ -113,8 +113,7 @@ async fn a_second_attempt_sets_aside_the_document_that_failed_the_first() {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
+async fn ci_an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     const DOCUMENTS: usize = 4000;
     let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = pair(&here, &there, DOCUMENTS).await;

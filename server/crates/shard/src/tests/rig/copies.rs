@@ -688,7 +688,6 @@ pub(super) async fn search(seeds: std::ops::Range<u64>) -> Result<(), String> {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn copies_agree_whatever_happens() {
+async fn nightly_copies_agree_whatever_happens() {
     search(SEEDS).await.unwrap_or_else(|detail| panic!("{detail}"));
 }

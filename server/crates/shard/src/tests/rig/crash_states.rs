@@ -121,7 +121,6 @@ macro_rules! crash_tests {
     ($($test:ident: $script:literal,)*) => {
         $(
             #[tokio::test]
-            #[ignore = "ci"]
             async fn $test() {
                 let started = clock::now();
                 let tally = enumerate(script($script), cases_max(STATES_MAX)).await.unwrap_or_else(|difference| panic!("{difference}"));
@@ -141,19 +140,19 @@ macro_rules! crash_tests {
 }
 
 crash_tests! {
-    single_writes_survive_every_crash: "single",
-    bulks_survive_every_crash: "bulk",
-    updates_and_deletions_survive_every_crash: "lives",
-    flushes_survive_every_crash: "flushes",
-    writes_beside_a_flush_survive_every_crash: "racing",
-    merges_survive_every_crash: "merges",
-    what_was_shown_survives_every_crash_with_asynchronous_durability: "asynchronous",
-    trimming_survives_every_crash: "trims",
-    leases_survive_every_crash: "leases",
-    new_fields_survive_every_crash: "growth",
-    changes_of_role_survive_every_crash: "roles",
-    replicated_operations_survive_every_crash: "follower",
-    leased_files_survive_every_crash: "files",
-    restarts_survive_every_crash: "restarts",
-    what_was_cut_off_stays_away_after_every_crash: "truncations",
+    ci_single_writes_survive_every_crash: "single",
+    ci_bulks_survive_every_crash: "bulk",
+    ci_updates_and_deletions_survive_every_crash: "lives",
+    ci_flushes_survive_every_crash: "flushes",
+    ci_writes_beside_a_flush_survive_every_crash: "racing",
+    ci_merges_survive_every_crash: "merges",
+    ci_what_was_shown_survives_every_crash_with_asynchronous_durability: "asynchronous",
+    ci_trimming_survives_every_crash: "trims",
+    ci_leases_survive_every_crash: "leases",
+    ci_new_fields_survive_every_crash: "growth",
+    ci_changes_of_role_survive_every_crash: "roles",
+    ci_replicated_operations_survive_every_crash: "follower",
+    ci_leased_files_survive_every_crash: "files",
+    ci_restarts_survive_every_crash: "restarts",
+    ci_what_was_cut_off_stays_away_after_every_crash: "truncations",
 }

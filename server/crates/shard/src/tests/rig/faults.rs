@@ -180,26 +180,22 @@ async fn every_script(failure: Failure, lasting: bool) {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn a_device_that_fails_once_loses_nothing_acknowledged() {
+async fn nightly_a_device_that_fails_once_loses_nothing_acknowledged() {
     every_script(Failure::Device, false).await;
 }
 
 #[tokio::test]
-#[ignore = "ci"]
-async fn a_device_that_fails_for_good_loses_nothing_acknowledged() {
+async fn ci_a_device_that_fails_for_good_loses_nothing_acknowledged() {
     every_script(Failure::Device, true).await;
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn a_disk_that_is_full_for_a_moment_loses_nothing_and_heals() {
+async fn nightly_a_disk_that_is_full_for_a_moment_loses_nothing_and_heals() {
     every_script(Failure::NoSpace, false).await;
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn a_disk_that_stays_full_refuses_writes_serves_reads_and_heals() {
+async fn nightly_a_disk_that_stays_full_refuses_writes_serves_reads_and_heals() {
     every_script(Failure::NoSpace, true).await;
 }
 

@@ -79,8 +79,7 @@ pub(crate) async fn flip_every_byte(script: &Script, share: Share) -> Result<Fli
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless() {
+async fn nightly_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless() {
     let share = Share::draw(5);
     // The script `leases` leaves retention leases and deletions, and `flushes` leaves operations in the translog.
     for name in ["leases", "flushes"] {

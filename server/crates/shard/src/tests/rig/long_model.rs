@@ -306,13 +306,11 @@ async fn lives(parity: u64) {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn a_shard_equals_a_map_through_many_crashes() {
+async fn nightly_a_shard_equals_a_map_through_many_crashes() {
     lives(0).await;
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
-async fn a_shard_that_forgets_deletions_equals_a_map_through_many_crashes() {
+async fn nightly_a_shard_that_forgets_deletions_equals_a_map_through_many_crashes() {
     lives(1).await;
 }

@@ -4,11 +4,11 @@
 //! |---|---|
 //! | `SyncSkipped` | `single_writes_survive_every_crash` |
 //! | `AcknowledgedBeforeSync` | `single_writes_survive_every_crash` |
-//! | `SyncRetried` | `a_device_that_fails_once_loses_nothing_acknowledged` |
-//! | `TailNotWrittenAgain` | `a_device_that_fails_once_loses_nothing_acknowledged` |
+//! | `SyncRetried` | `ci_a_device_that_fails_once_loses_nothing_acknowledged` |
+//! | `TailNotWrittenAgain` | `ci_a_device_that_fails_once_loses_nothing_acknowledged` |
 //! | `CutTooFar` | `restarts_survive_every_crash` |
-//! | `LogChecksumSkipped` | `a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
-//! | `IndexChecksumSkipped` | `a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
+//! | `LogChecksumSkipped` | `ci_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
+//! | `IndexChecksumSkipped` | `ci_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
 //! | `NameReused` | `bulks_survive_every_crash` |
 //! | `LogNameNotSynced` | `bulks_survive_every_crash` |
 //! | `CheckpointAfterRoll` | `bulks_survive_every_crash` |
@@ -23,12 +23,12 @@
 //! | `LeaseNotStored` | `leases_survive_every_crash` |
 //! | `TermNotStored` | `changes_of_role_survive_every_crash` |
 //! | `LibraryPanics` | `a_panic_of_the_index_library_fails_the_copy_alone` |
-//! | `FullDiskForgets` | `a_disk_that_is_full_for_a_moment_loses_nothing_and_heals` |
-//! | `CopyNotCounted` | `copies_agree_whatever_happens` |
-//! | `LowerTermAccepted` | `copies_agree_whatever_happens` |
-//! | `GlobalAboveLocal` | `copies_agree_whatever_happens` |
-//! | `CutSkipped` | `copies_agree_whatever_happens` |
-//! | `CopyAcknowledgedBeforeSync` | `copies_agree_whatever_happens` |
+//! | `FullDiskForgets` | `ci_a_disk_that_is_full_for_a_moment_loses_nothing_and_heals` |
+//! | `CopyNotCounted` | `ci_copies_agree_whatever_happens` |
+//! | `LowerTermAccepted` | `ci_copies_agree_whatever_happens` |
+//! | `GlobalAboveLocal` | `ci_copies_agree_whatever_happens` |
+//! | `CutSkipped` | `ci_copies_agree_whatever_happens` |
+//! | `CopyAcknowledgedBeforeSync` | `ci_copies_agree_whatever_happens` |
 
 use super::crash_states::enumerate;
 use super::faults::fail_everywhere;
@@ -114,8 +114,7 @@ fn finding(bug: Bug, how: Search) -> Option<String> {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn every_planted_bug_is_found() {
+fn nightly_every_planted_bug_is_found() {
     let mut missed = Vec::new();
     for (bug, how) in Share::draw(7).of(EXPECTED) {
         match finding(*bug, *how) {

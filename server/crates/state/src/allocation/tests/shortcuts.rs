@@ -96,8 +96,7 @@ fn step(state: &mut ClusterState, dice: &mut Dice, has_sizes: bool) {
 }
 
 #[test]
-#[ignore = "ci"]
-fn what_an_allocation_remembers_changes_no_decision() {
+fn ci_what_an_allocation_remembers_changes_no_decision() {
     let (mut steps_with_gates, mut steps_with_forced_moves, mut steps_with_rebalances) = (0, 0, 0);
     for seed in 0..24 {
         let (mut state, mut dice) = (cluster(&NODES), Dice(Facts::new(seed, 0)));
