@@ -157,7 +157,8 @@ impl Client {
         stream.set_read_timeout(Some(self.silence_limit))?;
         stream.set_write_timeout(Some(self.silence_limit))?;
         stream.set_nodelay(true)?;
-        let (message, mut answer) = (request.message(&self.address), Vec::new());
+        let message = request.message(&self.address);
+        let mut answer = Vec::new();
         if self.is_https {
             let config = Arc::new(tls_config(&self.trusted, self.certificate.as_ref())?);
             let connection = rustls::ClientConnection::new(config, ServerName::from(address.ip())).map_err(io::Error::other)?;

@@ -45,11 +45,14 @@ impl Link {
     /// When the port is taken.
     pub fn to(node: &mut TestNode, shape: Shape) -> Self {
         node.configure([format!("transport.publish_host={PUBLISHED_HOST}")]);
-        let (port, target) = (node.transport_port(), node.seed());
+        let port = node.transport_port();
+        let target = node.seed();
         let listener = TcpListener::bind((PUBLISHED_HOST, port)).expect("the node's port at another loopback address");
         let direction = || Arc::new(Direction { shape, free_at: Mutex::new(Instant::now()), filter: Mutex::default() });
         let link = Self { port, inbound: direction(), closed: Arc::default() };
-        let (inbound, outbound, closed) = (Arc::clone(&link.inbound), direction(), Arc::clone(&link.closed));
+        let inbound = Arc::clone(&link.inbound);
+        let outbound = direction();
+        let closed = Arc::clone(&link.closed);
         thread::spawn(move || {
             for caller in listener.incoming().flatten().take_while(|_| !closed.load(Ordering::Relaxed)) {
                 // If the node is down, the caller's connection is closed.
@@ -83,7 +86,9 @@ impl Drop for Link {
 
 impl Direction {
     fn carry(self: &Arc<Self>, from: &TcpStream, to: &TcpStream) -> io::Result<()> {
-        let (mut from, mut to, direction) = (from.try_clone()?, to.try_clone()?, Arc::clone(self));
+        let mut from = from.try_clone()?;
+        let mut to = to.try_clone()?;
+        let direction = Arc::clone(self);
         to.set_nodelay(true)?;
         let (send, travelling) = mpsc::channel();
         thread::spawn(move || {

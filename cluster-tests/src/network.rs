@@ -82,7 +82,8 @@ impl Network {
     /// # Errors
     /// The address cannot be changed.
     pub fn readdress(&self, node: usize, number: usize) -> io::Result<String> {
-        let (namespace, address) = (self.namespace(node), format!("{}.{number}", self.prefix));
+        let namespace = self.namespace(node);
+        let address = format!("{}.{number}", self.prefix);
         ip(&["-n", &namespace, "-4", "addr", "flush", "dev", "eth0"])?;
         ip(&["-n", &namespace, "addr", "add", &format!("{address}/24"), "dev", "eth0"])?;
         Ok(address)
@@ -246,7 +247,8 @@ mod tests {
     use super::*;
 
     fn hears(network: &Network, from: usize, to: usize) -> bool {
-        let (namespace, address) = (network.namespace(from), network.address(to));
+        let namespace = network.namespace(from);
+        let address = network.address(to);
         // Nothing listens on this port, so "refused" proves that the node is reachable.
         let connect = format!("timeout 1 bash -c '</dev/tcp/{address}/9' 2>&1");
         let output = Command::new("ip").args(["netns", "exec", &namespace, "sh", "-c", &connect]).output().unwrap();

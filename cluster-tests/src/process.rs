@@ -138,8 +138,10 @@ impl TestNode {
     /// When no temporary folder or free port is available.
     pub fn new(program: impl Into<PathBuf>, cluster: &str, name: &str, settings: Vec<String>) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let (http, transport) = (free_port(), free_port());
-        let (cluster, name) = (cluster.to_owned(), name.to_owned());
+        let http = free_port();
+        let transport = free_port();
+        let cluster = cluster.to_owned();
+        let name = name.to_owned();
         Self {
             program: program.into(),
             cluster,

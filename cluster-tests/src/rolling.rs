@@ -31,7 +31,9 @@ fn send(clients: &[Client], at: &mut usize, method: &str, target: &str, body: Op
 /// Writes, reads and searches in a loop. Returns the number of written documents, and the failures.
 fn work(urls: &[String], number: usize, stop: &AtomicBool, done: &AtomicUsize) -> (usize, Vec<String>) {
     let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
-    let (mut at, mut written, mut failed) = (number % urls.len(), 0, Vec::new());
+    let mut at = number % urls.len();
+    let mut written = 0;
+    let mut failed = Vec::new();
     while !stop.load(Ordering::Relaxed) {
         let target = format!("/r/_doc/{number}-{written}");
         let outcomes =
@@ -68,10 +70,13 @@ pub fn restart_under_load(cluster: &mut TestCluster, rounds: usize) {
     );
     cluster.wait_for_green();
     let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url()).collect();
-    let (stop, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let done = Arc::new(AtomicUsize::new(0));
     let clients: Vec<_> = (0..CLIENTS)
         .map(|number| {
-            let (urls, stop, done) = (urls.clone(), Arc::clone(&stop), Arc::clone(&done));
+            let urls = urls.clone();
+            let stop = Arc::clone(&stop);
+            let done = Arc::clone(&done);
             std::thread::spawn(move || work(&urls, number, &stop, &done))
         })
         .collect();
@@ -114,7 +119,8 @@ pub fn restart_behind_balancer(urls: &[String], mut restart: impl FnMut(usize)) 
     };
     must("PUT", "/r", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1}})));
     must("GET", "/_cluster/health?wait_for_status=green", None);
-    let (stop, done) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let stop = AtomicBool::new(false);
+    let done = AtomicUsize::new(0);
     let (written, failed) = std::thread::scope(|scope| {
         let load = scope.spawn(|| work_where_ready(urls, &stop, &done));
         let restarted = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
@@ -140,12 +146,14 @@ pub fn restart_behind_balancer(urls: &[String], mut restart: impl FnMut(usize)) 
 /// Probes each node in turn, and writes to and searches one that is ready. Returns the number of written documents, and the failures.
 fn work_where_ready(urls: &[String], stop: &AtomicBool, done: &AtomicUsize) -> (usize, Vec<String>) {
     let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
-    let (mut written, mut failed) = (0, Vec::new());
+    let mut written = 0;
+    let mut failed = Vec::new();
     for (client, url) in clients.iter().zip(urls).cycle().take_while(|_| !stop.load(Ordering::Relaxed)) {
         if !client.json("GET", "/_health/ready", None).is_ok_and(|(status, _)| status == 200) {
             continue;
         }
-        let (document, source) = (format!("/r/_doc/{written}"), json!({"v": written}));
+        let document = format!("/r/_doc/{written}");
+        let source = json!({"v": written});
         written += 1;
         for (method, target, body) in
             [("PUT", document.as_str(), Some(&source)), ("GET", document.as_str(), None), ("GET", "/r/_search", None)]

@@ -44,10 +44,7 @@ pub struct Server<S> {
 
 impl<S> Server<S> {
     pub(crate) fn new(handlers: S) -> Self {
-        Self {
-            handlers: Arc::new(handlers),
-            options: Options { request_bytes_max: 4 << 20, response_bytes_max: usize::MAX },
-        }
+        Self { handlers: Arc::new(handlers), options: Options { request_bytes_max: 4 << 20, response_bytes_max: usize::MAX } }
     }
 
     /// Limits the size of a request.
@@ -178,7 +175,8 @@ impl<S: Dispatch, Q: Send + 'static, R: 'static> tower::Service<Request<Q>> for 
     }
 
     fn call(&mut self, request: Request<Q>) -> Self::Future {
-        let (service, handler) = (Arc::clone(&self.service), self.handler);
+        let service = Arc::clone(&self.service);
+        let handler = self.handler;
         Box::pin(async move { handler(&service, request).await })
     }
 }

@@ -9,7 +9,8 @@ struct Services;
 
 impl ServiceGenerator for Services {
     fn generate(&mut self, service: Service, code: &mut String) {
-        let (name, full_name) = (&service.name, format!("{}.{}", service.package, service.proto_name));
+        let name = &service.name;
+        let full_name = format!("{}.{}", service.package, service.proto_name);
         *code += &format!("crate::service::service! {{\n    {name}, {name}Server, {name}Client, \"{full_name}\";\n");
         for method in &service.methods {
             let kind = match (method.client_streaming, method.server_streaming) {

@@ -43,7 +43,8 @@ enum Failure {
 /// A host has no address on this machine, or no port is free.
 pub(crate) async fn open(config: &Config, port: Port) -> Result<(TcpListener, PortAddresses)> {
     let ports = if port == Port::Http { config.http_ports()? } else { config.transport_ports()? };
-    let (deadline, mut is_told) = (clock::now() + NAME_WAIT, false);
+    let deadline = clock::now() + NAME_WAIT;
+    let mut is_told = false;
     let should_retry = |failure: &Failure| match failure {
         Failure::NotYet(error) if clock::now() < deadline => {
             if !std::mem::replace(&mut is_told, true) {

@@ -16,7 +16,8 @@ const MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 /// # Errors
 /// The value is not `UID:GID`, or the process is not root and cannot write its data directory.
 pub(crate) async fn leave_root(config: &Config) -> Result<()> {
-    let (run_as, data) = (RUN_AS.get(config), config.data_path());
+    let run_as = RUN_AS.get(config);
+    let data = config.data_path();
     if run_as.is_empty() {
         return Ok(());
     }

@@ -59,7 +59,8 @@ impl Inviter {
         let identity = Identity::new(self.cluster_name.as_bytes());
         let (exchange, spake2) = Spake2::<Ed25519Group>::start_b(&Password::new(&self.password), &identity, &identity);
         let key = agreed_key(exchange, &request.spake2)?;
-        let (folder, authority) = (self.folder.clone(), self.authority.clone());
+        let folder = self.folder.clone();
+        let authority = self.authority.clone();
         let mut sealed_token = blocking::run(move || folder.new_token(&authority, TOKEN_LIFETIME)).await?.text().into_bytes();
         key.seal_in_place_append_tag(only_nonce(), Aad::empty(), &mut sealed_token).map_err(|_| Error::internal("sealing has failed"))?;
         Ok(wire::InviteResponse { spake2: spake2.into(), sealed_token: sealed_token.into() })
@@ -83,7 +84,8 @@ pub(crate) fn closed() -> Error {
 /// # Errors
 /// None does in time, or it has another password.
 pub(crate) async fn ask(config: &Config, password: &str) -> Result<JoinToken> {
-    let (identity, deadline) = (Identity::new(config.cluster_name().as_bytes()), clock::now() + ENROLMENT_WAIT);
+    let identity = Identity::new(config.cluster_name().as_bytes());
+    let deadline = clock::now() + ENROLMENT_WAIT;
     let attempts: Vec<_> = config.seed_hosts().iter().map(|host| ask_one(with_port(host), password, &identity, deadline).boxed()).collect();
     if attempts.is_empty() {
         return Err(Error::illegal_argument("there are no seed hosts"));

@@ -59,7 +59,8 @@ pub fn start_configured(settings: &Settings) {
 
 /// Keeps the log levels of this process in sync with the cluster settings.
 pub fn follow(services: &Services) {
-    let (mut states, own) = (services.cluster.watch(), services.settings.under(LOGGER.prefix()));
+    let mut states = services.cluster.watch();
+    let own = services.settings.under(LOGGER.prefix());
     services.tasks.spawn("log-levels", async move {
         let mut applied = directives(&own);
         loop {

@@ -98,7 +98,8 @@ async fn run(arguments: &Arguments) -> Result<()> {
     }
     // Install the handlers before anything is opened, so that a signal during startup is not lost.
     let watched = |kind| signal(kind).map_err(Error::from);
-    let (mut terminate, mut interrupt) = (watched(SignalKind::terminate())?, watched(SignalKind::interrupt())?);
+    let mut terminate = watched(SignalKind::terminate())?;
+    let mut interrupt = watched(SignalKind::interrupt())?;
     let mut hangup = watched(SignalKind::hangup())?;
     let server = tokio::select! {
         started = Server::start(config) => started?,

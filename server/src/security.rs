@@ -185,7 +185,8 @@ async fn authority(
         return Ok((enrol(config, token).await?, None));
     }
     let advice = "Run `tandem certs token` on a secured node of its cluster, and start this one with --join-token";
-    let (initial_nodes, name) = (config.initial_cluster_manager_nodes(), config.node_name().unwrap_or_default());
+    let initial_nodes = config.initial_cluster_manager_nodes();
+    let name = config.node_name().unwrap_or_default();
     let begins = tandem_cluster::is_first_initial_node(&initial_nodes, &name, address).await;
     let is_forming = !folder.is_used() && !config.is_single_node() && initial_nodes.len() > 1;
     let password = if is_forming { password? } else { None };
@@ -222,7 +223,8 @@ async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
     if addresses.is_empty() {
         return Err(Error::Settings { reason: "a join token needs [discovery.seed_hosts] with the node that made it".into() });
     }
-    let (deadline, mut is_told) = (clock::now() + ENROLMENT_WAIT, false);
+    let deadline = clock::now() + ENROLMENT_WAIT;
+    let mut is_told = false;
     let ask_all = || async {
         let mut attempts: FuturesUnordered<_> = addresses.iter().map(|address| enrolment::enrol(address, token)).collect();
         let mut failures = Vec::new();

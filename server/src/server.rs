@@ -45,7 +45,8 @@ impl Server {
         let hosts = Hosts::of(&config, http.bound);
         let addresses = Addresses { http: http.published, transport: transport.published.clone() };
         let node = Node::open(config.clone(), addresses).await?;
-        let (rest_tasks, transport_tasks) = (Tasks::new(), Tasks::new());
+        let rest_tasks = Tasks::new();
+        let transport_tasks = Tasks::new();
         if let Some(tls) = &config.tls {
             transport_tasks.spawn("certificates", Arc::clone(tls).maintain());
         }
@@ -58,9 +59,12 @@ impl Server {
             content_bytes_max: config.http_content_bytes_max(),
             head_bytes_max: config.http_header_bytes_max(),
         };
-        let (counts, drain) = (Arc::clone(&app.services.connections), Arc::clone(&app.services.drain));
+        let counts = Arc::clone(&app.services.connections);
+        let drain = Arc::clone(&app.services.drain);
         let dispatcher = Dispatcher::new(app).answering_for(hosts);
-        let (services, for_clusters, stopping) = (node.services().clone(), dispatcher.clone(), transport_tasks.cancellation());
+        let services = node.services().clone();
+        let for_clusters = dispatcher.clone();
+        let stopping = transport_tasks.cancellation();
         transport_tasks.spawn_graceful("grpc listener", async move {
             if let Err(error) = grpc::serve(transport_listener, services, for_clusters, inviter, stopping).await {
                 log::error!(%error, "the transport server has stopped");
@@ -109,7 +113,8 @@ impl Server {
         };
         // A browser cannot open the address that stands for all interfaces.
         let console = if self.http.ip().is_unspecified() { format!("localhost:{}", self.http.port()) } else { self.http.to_string() };
-        let (bound, published) = (self.transport.bound.to_string(), &self.transport.published);
+        let bound = self.transport.bound.to_string();
+        let published = &self.transport.published;
         let transport = if bound == *published { bound } else { format!("{bound}, published as {published}") };
         format!(
             "Tandem {} (answers as OpenSearch {})\n  REST     {scheme}://{}\n  console  {scheme}://{console}/_console\n  gRPC     {}\n  cluster  {}\n  node     {} ({})\n{authority}  data     {}\nTo stop it press Ctrl-C or send SIGTERM; requests in flight are finished first.\n",

@@ -55,7 +55,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     match arguments.as_slice() {
         [verb, folder] if verb == "seed" => Ok(seed(Path::new(folder))?),
         [name, folder, seconds] => {
-            let (target, folder) = (Target::named(name).ok_or("no such target")?, Path::new(folder).join(name));
+            let target = Target::named(name).ok_or("no such target")?;
+            let folder = Path::new(folder).join(name);
             let limit = Duration::from_secs(seconds.parse()?);
             RUN.get_or_init(|| Run { target, mutator: Mutator::new(target), findings: folder.join("findings") });
             let fuzzing = thread::Builder::new().stack_size(tandem_query::STACK_BYTES).spawn(move || fuzz(&folder))?;
@@ -96,17 +97,20 @@ fn fuzz(folder: &Path) {
         format!("{folder}/corpus"),
     ];
     let mut pointers = arguments.map(|argument| CString::new(argument).expect("arguments have no NUL").into_raw());
-    let (mut count, mut first) = (pointers.len() as c_int, pointers.as_mut_ptr());
+    let mut count = pointers.len() as c_int;
+    let mut first = pointers.as_mut_ptr();
     // SAFETY: these are `count` C strings that are never freed.
     unsafe { LLVMFuzzerRunDriver(&raw mut count, &raw mut first, test) };
 }
 
 /// Ends the run when its time is up or an input hangs.
 fn watch(fuzzing: &thread::JoinHandle<()>, limit: Duration) -> Result<(), Box<dyn std::error::Error>> {
-    let (mut inputs, mut since) = (0, Duration::ZERO);
+    let mut inputs = 0;
+    let mut since = Duration::ZERO;
     while !fuzzing.is_finished() {
         thread::sleep(Duration::from_millis(200));
-        let (now, begun) = (Duration::try_from(clock_gettime(ClockId::ProcessCPUTime))?, INPUTS.load(Ordering::Relaxed));
+        let now = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime))?;
+        let begun = INPUTS.load(Ordering::Relaxed);
         if begun != inputs {
             (inputs, since) = (begun, now);
         } else if now - since > HANG {
@@ -126,7 +130,8 @@ fn watch(fuzzing: &thread::JoinHandle<()>, limit: Duration) -> Result<(), Box<dy
 unsafe extern "C" fn test(data: *const u8, size: usize) -> c_int {
     // SAFETY: libFuzzer passes an allocation of `size` bytes.
     let input = unsafe { slice::from_raw_parts(data, size) };
-    let (run, began) = (RUN.get().expect("set before libFuzzer starts"), thread_cpu_time());
+    let run = RUN.get().expect("set before libFuzzer starts");
+    let began = thread_cpu_time();
     let number = INPUTS.fetch_add(1, Ordering::Relaxed);
     if panic::catch_unwind(|| run.target.run(input, TIMEOUT)).is_err() {
         let (place, message) = PANIC.lock().expect("no holder panics").clone();

@@ -41,7 +41,8 @@ static SHARD: LazyLock<ShardSearcher> = LazyLock::new(|| {
 
 /// Runs a query, and describes it as `_validate` does.
 pub(crate) fn search(query: &Value) -> Result<String> {
-    let (source, settings) = (SearchSource::parse(&json!({"query": query}))?, Settings::new());
+    let source = SearchSource::parse(&json!({"query": query}))?;
+    let settings = Settings::new();
     query_phase(&SHARD, &source, NOW_MILLIS, &settings)?;
     describe_query(&SHARD, &source, NOW_MILLIS, &settings)
 }

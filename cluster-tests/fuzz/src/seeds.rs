@@ -21,7 +21,8 @@ impl Samples {
 
     /// Every value that has one of these keys, at any depth.
     fn values(&self, keys: &[&str]) -> Vec<&Value> {
-        let (mut found, mut pending) = (Vec::new(), Vec::from_iter(&self.0));
+        let mut found = Vec::new();
+        let mut pending = Vec::from_iter(&self.0);
         while let Some(value) = pending.pop() {
             pending.extend(value.as_array().into_iter().flatten());
             for (key, value) in value.as_object().into_iter().flatten() {
@@ -34,7 +35,8 @@ impl Samples {
 
     /// The distinct strings at or below these keys.
     fn strings(&self, keys: &[&str]) -> BTreeSet<&str> {
-        let (mut found, mut pending) = (BTreeSet::new(), self.values(keys));
+        let mut found = BTreeSet::new();
+        let mut pending = self.values(keys);
         while let Some(value) = pending.pop() {
             match value {
                 Value::Array(items) => pending.extend(items),

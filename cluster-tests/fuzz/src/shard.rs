@@ -32,7 +32,9 @@ pub(crate) fn parse(input: &[u8]) {
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let operation = |kind, routing| {
-        let (seq_no, op_term, id) = (SeqNo(7), PrimaryTerm(2), "é1".to_owned());
+        let seq_no = SeqNo(7);
+        let op_term = PrimaryTerm(2);
+        let id = "é1".to_owned();
         Entry::Operation(LoggedOperation {
             seq_no,
             op_term,

@@ -48,7 +48,8 @@ pub(crate) fn query_string(input: &[u8]) {
 /// Lines: a format, a date with date math or an index name, a time zone, a locale.
 pub(crate) fn dates(input: &[u8]) {
     let [format, text, zone, locale] = lines(input);
-    let (zone, locale) = (parse_zone(&zone).ok(), Locale::parse(&locale).unwrap_or_default());
+    let zone = parse_zone(&zone).ok();
+    let locale = Locale::parse(&locale).unwrap_or_default();
     let _ = date_math_names(text.clone(), || NOW_MILLIS);
     for pattern in [DatePattern::new(&format), DatePattern::simple(&format)].into_iter().flatten() {
         match pattern.parse_leniently(&text) {

@@ -32,7 +32,8 @@ fn past_findings_stay_mended() {
 fn every_target_has_seeds_and_runs_on_them() {
     let samples = Samples::load();
     for target in &TARGETS {
-        let (seeds, mutator) = (target.seeds(&samples), Mutator::new(target));
+        let seeds = target.seeds(&samples);
+        let mutator = Mutator::new(target);
         assert!(seeds.len() >= 4, "{} has {} seeds", target.name, seeds.len());
         assert!((0..20).any(|draw| mutator.mutate(&seeds[1], draw).is_some_and(|changed| changed != seeds[1])), "{}", target.name);
         for seed in seeds.iter().step_by(seeds.len() / 4) {

@@ -79,8 +79,12 @@ fn run(arguments: &Arguments) -> Result<usize, String> {
 }
 
 fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
-    let (mut urls, mut chosen, mut quiet) = (Vec::new(), Vec::new(), false);
-    let (mut follower, mut seed, mut server) = (None, None, Server::Tandem);
+    let mut urls = Vec::new();
+    let mut chosen = Vec::new();
+    let mut quiet = false;
+    let mut follower = None;
+    let mut seed = None;
+    let mut server = Server::Tandem;
     while let Some(word) = words.next() {
         let mut value = || words.next().ok_or_else(|| format!("{word} needs a value"));
         match word.as_str() {

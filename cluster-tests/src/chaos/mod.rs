@@ -134,7 +134,8 @@ pub fn run(program: &str, options: &Options) -> Report {
     let workloads = Workloads::start(clock, nodes, options.load, options.seed);
     let mut random = Random::new(options.seed);
     let mut report = Report::new(options);
-    let (began, mut bag) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut bag = Vec::new();
     loop {
         let over = match options.until {
             Until::Rounds(rounds) => report.rounds >= rounds,

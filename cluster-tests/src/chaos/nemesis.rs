@@ -155,7 +155,8 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
         Fault::KillTwo => kill(cluster, &[any, other], limit),
         Fault::KillAll => kill(cluster, &(0..count).collect::<Vec<_>>(), limit / 4),
         Fault::KillInTurn => {
-            let (first, second) = (replica(), primary());
+            let first = replica();
+            let second = primary();
             if first == second {
                 return kill(cluster, &[first], limit);
             }

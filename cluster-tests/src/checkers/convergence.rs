@@ -48,7 +48,8 @@ pub fn check(shard: &str, copies: &BTreeMap<String, Copy>) -> Vec<Violation> {
         let names: BTreeSet<&String> = copy.documents.keys().chain(there.documents.keys()).collect();
         let differs = |name: &&&String| copy.documents.get(**name) != there.documents.get(**name);
         if let Some(name) = names.iter().find(differs) {
-            let (here, there) = (copy.documents.get(*name), there.documents.get(*name));
+            let here = copy.documents.get(*name);
+            let there = there.documents.get(*name);
             let detail = format!("{shard}: [{name}] is {here:?} on {one} and {there:?} on {other}");
             violations.push(Violation::new(Kind::Diverged, detail));
         }

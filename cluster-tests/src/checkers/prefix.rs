@@ -50,7 +50,8 @@ pub fn check(histories: &Histories, snapshots: &[Snapshot]) -> Vec<Violation> {
             violations.push(Violation::new(Kind::NotAPrefix, format!("[{}] shows history {place:?}, which nobody had", first.copy)));
             continue;
         };
-        let (mut state, mut at) = (Documents::new(), 0);
+        let mut state = Documents::new();
+        let mut at = 0;
         for snapshot in of_shard {
             let end = usize::try_from(snapshot.checkpoint + 1).unwrap_or(0);
             if end > operations.len() {

@@ -65,7 +65,8 @@ fn search(worker: &mut Worker, index: &str) {
     let hits = answer.ok().filter(|(status, _)| *status == 200).and_then(|(_, answer)| answer["hits"]["hits"].as_array().cloned());
     worker.shared.count(hits.is_some(), 0);
     let shown = hits.into_iter().flatten().filter_map(|hit| {
-        let (key, found) = (hit["_id"].as_str()?.to_owned(), found(&hit)?);
+        let key = hit["_id"].as_str()?.to_owned();
+        let found = found(&hit)?;
         Some(Read { key, found: Some(found), span, fresh: false })
     });
     worker.shared.records().registers.reads.extend(shown);

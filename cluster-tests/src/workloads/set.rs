@@ -16,7 +16,8 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
         return single(worker, counter, &index);
     }
     let count = 1 + worker.random.below(worker.shared.load.bulk);
-    let (mut lines, mut sent) = (String::new(), Vec::new());
+    let mut lines = String::new();
+    let mut sent = Vec::new();
     for id in removable(worker, count) {
         lines.push_str(&format!("{{\"delete\":{{\"_id\":\"{id}\"}}}}\n"));
         sent.push((id, true));
@@ -34,7 +35,8 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
         Ok((status @ 400..=499, _)) => Some(vec![json!({"x": {"status": status}}); sent.len()]),
         _ => None,
     };
-    let (mut acknowledged, mut records) = (0, worker.shared.records());
+    let mut acknowledged = 0;
+    let mut records = worker.shared.records();
     for (position, (id, removal)) in sent.into_iter().enumerate() {
         let item = items.as_ref().and_then(|items| items.get(position)?.as_object()?.values().next());
         let outcome = item.map_or(Outcome::Unknown, |item| outcome(item["status"].as_u64().unwrap_or(500), item, removal));

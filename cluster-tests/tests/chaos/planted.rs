@@ -155,7 +155,8 @@ fn acknowledges_without_a_lease(bug: &str) -> bool {
     let cluster = TestCluster::start_as(NODE, &format!("lease-{}", bug.to_lowercase()), 3, &plan);
     cluster.any().must(200, "PUT", "/sole", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0}})));
     cluster.wait_for_green();
-    let (primary, network) = (cluster.primary_of("sole", 0), cluster.network.as_ref().unwrap());
+    let primary = cluster.primary_of("sole", 0);
+    let network = cluster.network.as_ref().unwrap();
     cluster.nodes[primary].must(201, "PUT", "/sole/_doc/before", Some(&json!({"v": 1})));
     for other in (0..3).filter(|other| *other != primary) {
         network.cut(other, primary, Cut::Silent, None).unwrap();

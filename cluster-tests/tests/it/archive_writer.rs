@@ -52,7 +52,8 @@ impl Folder {
     /// Returns the marks that the newest one leads back to and that are still there, oldest first.
     fn marks(&self, timeline: &str) -> Vec<Mark> {
         let keys = self.keys(&format!("tandem/archive/{timeline}"));
-        let (mut marks, mut next) = (Vec::new(), keys.iter().filter_map(|key| MarkId::of_key(timeline, key)).max());
+        let mut marks = Vec::new();
+        let mut next = keys.iter().filter_map(|key| MarkId::of_key(timeline, key)).max();
         while let Some(key) = next.map(|id| id.key(timeline)).filter(|key| self.path(key).exists()) {
             let mark: Mark = record::decode(&key, &self.read(&key)).unwrap();
             next = mark.previous;
@@ -64,7 +65,8 @@ impl Folder {
     /// Checks that the last of `marks` has every index, and all objects for it. Returns its catalogue, and the sources that its
     /// operations leave, by index and id.
     fn replay(&self, marks: &[Mark]) -> (Catalogue, BTreeMap<(String, String), Value>) {
-        let (mut catalogue, mut documents) = (Catalogue::default(), BTreeMap::new());
+        let mut catalogue = Catalogue::default();
+        let mut documents = BTreeMap::new();
         marks.iter().for_each(|mark| catalogue.apply(mark));
         assert!(catalogue.is_whole(), "{:?}", catalogue.positions);
         for (uuid, shard, log, position) in catalogue.shards() {
@@ -97,7 +99,8 @@ impl Folder {
 
     /// Waits until the archive has all that was acknowledged so far, and returns its marks up to the last that has every index.
     fn caught_up(&self, node: &TestNode) -> Vec<Mark> {
-        let (now, mut status) = (clock::wall_millis(), Value::Null);
+        let now = clock::wall_millis();
+        let mut status = Value::Null;
         eventually(LIMIT, "the archive has caught up", || {
             status = node.must(200, "GET", ARCHIVE, None);
             status["state"] == "running" && status["restorable_to_millis"].as_i64() > Some(now)
@@ -322,7 +325,8 @@ fn nightly_a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() 
     create(&node, "orders", 1, 0);
     start(&node, "4s");
     folder.caught_up(&node);
-    let (timeline, mut written) = (timeline_of(&node), 0);
+    let timeline = timeline_of(&node);
+    let mut written = 0;
     let mut write_until = |what: &str, holds: &dyn Fn(&Value) -> bool| {
         eventually(LIMIT, what, || {
             write(&node, "orders", written..written + 1);
@@ -358,7 +362,8 @@ fn nightly_timelines_that_are_each_shorter_than_the_retention_expire_and_none_be
     create(&node, "orders", 1, 0);
     start(&node, "4s");
     // Each timeline that was ended, with a time at which it still led.
-    let (mut ended, mut written) = (Vec::<(String, i64)>::new(), 0);
+    let mut ended = Vec::<(String, i64)>::new();
+    let mut written = 0;
     eventually(LIMIT, "the first timeline has expired", || {
         write(&node, "orders", written..written + 1);
         written += 1;
@@ -388,7 +393,8 @@ fn ci_the_next_cluster_manager_goes_on_in_the_same_timeline() {
     cluster.wait_for_green();
     write(cluster.any(), "orders", 0..100);
     folder.caught_up(cluster.any());
-    let (timeline, manager) = (timeline_of(cluster.any()), cluster.manager());
+    let timeline = timeline_of(cluster.any());
+    let manager = cluster.manager();
     write(cluster.any(), "orders", 100..200);
     cluster.nodes[manager].kill();
     cluster.wait_for_nodes(2);
@@ -418,7 +424,8 @@ fn ci_a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     folder.caught_up(&east);
     east.must(200, "DELETE", "/gone", None);
     folder.caught_up(&east);
-    let (first, mut group) = (timeline_of(&east), definition(&east, &west));
+    let first = timeline_of(&east);
+    let mut group = definition(&east, &west);
     group["standby"] = json!(true);
     west.must(200, "PUT", GROUP, Some(&group));
     syncing(&west, 1);

@@ -51,7 +51,8 @@ fn leases(node: &TestNode, index: &str) -> Vec<Value> {
 
 #[test]
 fn nightly_documents_written_while_the_copy_is_made_arrive_each_once_and_in_order() {
-    let (leader, follower) = (TestNode::start(NODE, "boot-leader"), TestNode::start(NODE, "boot-follower"));
+    let leader = TestNode::start(NODE, "boot-leader");
+    let follower = TestNode::start(NODE, "boot-follower");
     leader.must(200, "PUT", "/b", Some(&index("b", 3)));
     load(&leader, "b", 0, 6_000);
     let url = leader.url();
@@ -61,7 +62,8 @@ fn nightly_documents_written_while_the_copy_is_made_arrive_each_once_and_in_orde
         loading.join().unwrap();
     });
     level(&follower, "b", max_seq_no_sum(&leader, "b"));
-    let (here, there) = (leader.documents("b"), follower.documents("b"));
+    let here = leader.documents("b");
+    let there = follower.documents("b");
     assert_eq!(here.len(), 10_000, "{url}");
     assert_same(&here, &there);
     answers_as(&leader, &follower, "b");
@@ -84,7 +86,8 @@ fn answers_as(leader: &TestNode, follower: &TestNode, index: &str) {
             let answer = node.must(200, "POST", &format!("/{index}/_search"), Some(body));
             (answer["hits"].clone(), answer["aggregations"].clone())
         };
-        let (here, there) = (ask(leader), ask(follower));
+        let here = ask(leader);
+        let there = ask(follower);
         assert_eq!(here, there, "{body}");
         assert!(here.0["total"]["value"].as_u64().unwrap() > 0, "{body}");
     }
@@ -113,16 +116,19 @@ fn write_conflicting(node: &TestNode, index: &str, writer: usize, stop: &AtomicB
 
 #[test]
 fn nightly_a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time() {
-    let (leader, follower) = (TestNode::start(NODE, "quarrel-leader"), TestNode::start(NODE, "quarrel-follower"));
+    let leader = TestNode::start(NODE, "quarrel-leader");
+    let follower = TestNode::start(NODE, "quarrel-follower");
     leader.must(200, "PUT", "/q", Some(&index("q", 2)));
     load(&leader, "q", 0, 6_000);
     for round in 0..20 {
-        let (copy, stop) = (format!("q{round}"), AtomicBool::new(false));
+        let copy = format!("q{round}");
+        let stop = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let writers: Vec<_> = (0..8)
                 .map(|writer| {
                     scope.spawn({
-                        let (leader, stop) = (&leader, &stop);
+                        let leader = &leader;
+                        let stop = &stop;
                         move || write_conflicting(leader, "q", writer, stop)
                     })
                 })
@@ -145,7 +151,8 @@ fn nightly_a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_eac
 #[test]
 fn ci_a_bootstrap_obeys_the_rate_limit() {
     const BYTES_PER_SECOND: f64 = 100_000.0;
-    let (leader, follower) = (TestNode::start(NODE, "pace-leader"), TestNode::start(NODE, "pace-follower"));
+    let leader = TestNode::start(NODE, "pace-leader");
+    let follower = TestNode::start(NODE, "pace-follower");
     leader.must(200, "PUT", "/p", Some(&index("p", 4)));
     load(&leader, "p", 0, 6_000);
     let limits = json!({"persistent": {"indices.recovery.max_bytes_per_sec": format!("{BYTES_PER_SECOND}b")}});
@@ -164,7 +171,8 @@ fn ci_a_bootstrap_obeys_the_rate_limit() {
 
 #[test]
 fn ci_a_document_larger_than_a_batch_is_sent_alone() {
-    let (leader, follower) = (TestNode::start(NODE, "large-leader"), TestNode::start(NODE, "large-follower"));
+    let leader = TestNode::start(NODE, "large-leader");
+    let follower = TestNode::start(NODE, "large-follower");
     let settings = json!({"settings": {"number_of_replicas": 0}, "mappings": {"dynamic": false}});
     leader.must(200, "PUT", "/l", Some(&varied("large", settings)));
     follow(&leader, &follower, "l", "l");
@@ -205,7 +213,8 @@ fn followers_with_the_same_name_have_separate_retention_leases() {
 
 #[test]
 fn retention_leases_are_acquired_advanced_and_released() {
-    let (leader, follower) = (TestNode::start(NODE, "lease-leader"), TestNode::start(NODE, "lease-follower"));
+    let leader = TestNode::start(NODE, "lease-leader");
+    let follower = TestNode::start(NODE, "lease-follower");
     leader.must(200, "PUT", "/l", Some(&index("l", 1)));
     load(&leader, "l", 0, 600);
     follow(&leader, &follower, "l", "f");
@@ -225,7 +234,8 @@ fn retention_leases_are_acquired_advanced_and_released() {
 
 #[test]
 fn a_follower_opens_for_writes_when_its_leader_is_gone() {
-    let (mut leader, mut follower) = (TestNode::start(NODE, "gone-leader"), TestNode::start(NODE, "gone-follower"));
+    let mut leader = TestNode::start(NODE, "gone-leader");
+    let mut follower = TestNode::start(NODE, "gone-follower");
     leader.must(200, "PUT", "/g", Some(&index("g", 1)));
     load(&leader, "g", 0, 600);
     follow(&leader, &follower, "g", "g");
@@ -247,7 +257,8 @@ fn a_follower_opens_for_writes_when_its_leader_is_gone() {
 
 #[test]
 fn replication_resumes_automatically_after_a_leader_outage() {
-    let (mut leader, follower) = (TestNode::start(NODE, "back-leader"), TestNode::start(NODE, "back-follower"));
+    let mut leader = TestNode::start(NODE, "back-leader");
+    let follower = TestNode::start(NODE, "back-follower");
     leader.must(200, "PUT", "/r", Some(&index("r", 1)));
     load(&leader, "r", 0, 60);
     follow(&leader, &follower, "r", "r");
@@ -261,7 +272,8 @@ fn replication_resumes_automatically_after_a_leader_outage() {
 
 #[test]
 fn a_new_field_reaches_the_follower_without_a_document() {
-    let (leader, follower) = (TestNode::start(NODE, "field-leader"), TestNode::start(NODE, "field-follower"));
+    let leader = TestNode::start(NODE, "field-leader");
+    let follower = TestNode::start(NODE, "field-follower");
     leader.must(200, "PUT", "/m", Some(&index("m", 1)));
     follow(&leader, &follower, "m", "m");
     level(&follower, "m", -1);
@@ -274,7 +286,8 @@ fn a_new_field_reaches_the_follower_without_a_document() {
 
 #[test]
 fn a_deleted_and_recreated_leader_index_is_not_followed() {
-    let (leader, follower) = (TestNode::start(NODE, "anew-leader"), TestNode::start(NODE, "anew-follower"));
+    let leader = TestNode::start(NODE, "anew-leader");
+    let follower = TestNode::start(NODE, "anew-follower");
     leader.must(200, "PUT", "/x", Some(&index("x", 1)));
     load(&leader, "x", 0, 60);
     follow(&leader, &follower, "x", "x");
@@ -292,7 +305,8 @@ fn a_deleted_and_recreated_leader_index_is_not_followed() {
 
 #[test]
 fn ci_a_leader_rolled_back_to_an_older_state_is_no_longer_followed() {
-    let (mut leader, follower) = (TestNode::start(NODE, "older-leader"), TestNode::start(NODE, "older-follower"));
+    let mut leader = TestNode::start(NODE, "older-leader");
+    let follower = TestNode::start(NODE, "older-follower");
     // This holds whether or not the leader has reused the sequence numbers that its follower has seen.
     for (index_name, written_after) in [("o1", 0), ("o2", 120)] {
         leader.must(200, "PUT", &format!("/{index_name}"), Some(&index(index_name, 1)));
@@ -334,7 +348,8 @@ fn silent_address() -> (String, TcpListener, Vec<TcpStream>) {
 
 #[test]
 fn ci_an_unreachable_leader_does_not_block_a_stop() {
-    let (leader, follower) = (TestNode::start(NODE, "silent-leader"), TestNode::start(NODE, "silent-follower"));
+    let leader = TestNode::start(NODE, "silent-leader");
+    let follower = TestNode::start(NODE, "silent-follower");
     leader.must(200, "PUT", "/s", Some(&index("s", 3)));
     follow(&leader, &follower, "s", "s");
     eventually(Duration::from_secs(30), "the follower follows", || replication_status(&follower, "s")["status"] == "SYNCING");
@@ -347,7 +362,8 @@ fn ci_an_unreachable_leader_does_not_block_a_stop() {
 
 /// A follower of the index `i` whose leader was killed, and the failure that its status shows.
 fn interrupted(name: &str) -> (TestNode, TestNode, Value) {
-    let (mut leader, follower) = (TestNode::start(NODE, &format!("{name}-leader")), TestNode::start(NODE, &format!("{name}-follower")));
+    let mut leader = TestNode::start(NODE, &format!("{name}-leader"));
+    let follower = TestNode::start(NODE, &format!("{name}-follower"));
     leader.must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
     follow(&leader, &follower, "i", "i");
     level(&follower, "i", 0);
@@ -381,8 +397,10 @@ fn a_failure_has_a_timestamp_and_clears_when_an_idle_leader_returns() {
 
 #[test]
 fn a_connection_to_a_rest_port_is_told_the_transport_port() {
-    let (mut leader, follower) = (TestNode::start(NODE, "port-leader"), TestNode::start(NODE, "port-follower"));
-    let (rest, transport) = (leader.url().replace("http://", ""), leader.seed());
+    let mut leader = TestNode::start(NODE, "port-leader");
+    let follower = TestNode::start(NODE, "port-follower");
+    let rest = leader.url().replace("http://", "");
+    let transport = leader.seed();
     let connect = |status, remote: Value| {
         follower.must(status, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote": remote}})))
     };

@@ -77,9 +77,11 @@ fn nightly_any_node_of_either_cluster_may_die_while_one_follows_the_other() {
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
     follower.any().must(200, "PUT", "/_plugins/_replication/w/_start", Some(&start));
     let urls: Vec<String> = leader.nodes.iter().map(TestNode::url).collect();
-    let (stop, written) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let written = Arc::new(AtomicU64::new(0));
     let writer = {
-        let (stop, written) = (Arc::clone(&stop), Arc::clone(&written));
+        let stop = Arc::clone(&stop);
+        let written = Arc::clone(&written);
         std::thread::spawn(move || write(&urls, &stop, &written))
     };
     for round in 0..KILLS {
@@ -128,10 +130,13 @@ fn ci_a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on
         leader.any().must(200, "PUT", "/w", Some(&varied("opener", index.clone())));
         follower.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
         follower.wait_for_green();
-        let (stop, written) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
+        let stop = Arc::new(AtomicBool::new(false));
+        let written = Arc::new(AtomicU64::new(0));
         let writers: Vec<_> = (0..4)
             .map(|_| {
-                let (urls, stop, written) = (vec![leader.any().url()], Arc::clone(&stop), Arc::clone(&written));
+                let urls = vec![leader.any().url()];
+                let stop = Arc::clone(&stop);
+                let written = Arc::clone(&written);
                 std::thread::spawn(move || write(&urls, &stop, &written))
             })
             .collect();
@@ -154,7 +159,8 @@ fn ci_a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on
 fn ci_replicas_that_recover_while_their_follower_is_promoted_start() {
     let leader = TestCluster::start(NODE, "recovering-east", 1);
     let follower = TestCluster::start(NODE, "recovering-west", 2);
-    let (east, west) = (leader.any(), follower.any());
+    let east = leader.any();
+    let west = follower.any();
     let limit = json!({"persistent": {"cluster.routing.allocation.node_concurrent_recoveries": 8}});
     west.must(200, "PUT", "/_cluster/settings", Some(&limit));
 
@@ -260,7 +266,8 @@ fn ci_the_primaries_of_both_sides_move_while_one_follows_the_other() {
     follower.any().must(200, "PUT", "/_cluster/settings", Some(&seeds));
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
     follower.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
-    let (stop, written) = (AtomicBool::new(false), AtomicU64::new(0));
+    let stop = AtomicBool::new(false);
+    let written = AtomicU64::new(0);
     let urls = [leader.any().url()];
     std::thread::scope(|scope| {
         scope.spawn(|| write(&urls, &stop, &written));
@@ -269,7 +276,8 @@ fn ci_the_primaries_of_both_sides_move_while_one_follows_the_other() {
                 let before = written.load(Ordering::Relaxed);
                 eventually(Duration::from_secs(30), "writes go on", || written.load(Ordering::Relaxed) > before + 400);
                 let from = cluster.primary_of("w", 0);
-                let (here, there) = (cluster.nodes[from].name(), cluster.nodes[1 - from].name());
+                let here = cluster.nodes[from].name();
+                let there = cluster.nodes[1 - from].name();
                 let order = json!({"commands": [{"move": {"index": "w", "shard": 0, "from_node": here, "to_node": there}}]});
                 cluster.any().must(200, "POST", "/_cluster/reroute", Some(&order));
                 eventually(Duration::from_secs(30), "the primary has moved", || cluster.primary_of("w", 0) != from);

@@ -15,7 +15,8 @@ fn create_logs(node: &TestNode, replicas: u32) {
 
 /// Writes documents that repeat much, and have digits that only Zstandard shortens in a segment. Returns the bytes of their sources.
 pub(crate) fn load(node: &TestNode, index: &str, prefix: &str) -> u64 {
-    let (mut lines, mut bytes) = (String::new(), 0);
+    let mut lines = String::new();
+    let mut bytes = 0;
     for number in 0..DOCUMENTS {
         let id = format!("{prefix}{number}");
         let digits = [41, 53, 67].map(|power| format!("{:032x}", (number as u128 * 2 + 9).wrapping_pow(power))).concat();
@@ -33,14 +34,16 @@ pub(crate) fn carried(node: &TestNode, direction: &str, alias: &str) -> u64 {
 }
 
 fn counter(node: &TestNode, name: &str, alias: &str) -> u64 {
-    let (metrics, series) = (node.scrape(), format!("tandem_replication_{name}_total{{leader_alias=\"{alias}\"}} "));
+    let metrics = node.scrape();
+    let series = format!("tandem_replication_{name}_total{{leader_alias=\"{alias}\"}} ");
     metrics.lines().find_map(|line| line.strip_prefix(&series)?.parse().ok()).expect(&metrics)
 }
 
 #[test]
 fn files_and_operations_reach_a_follower_compressed_unless_it_declines() {
     const ALIASES: [&str; 2] = ["packed", "plain"];
-    let (leader, follower) = (TestNode::start(NODE, "sending"), TestNode::start(NODE, "receiving"));
+    let leader = TestNode::start(NODE, "sending");
+    let follower = TestNode::start(NODE, "receiving");
     create_logs(&leader, 0);
     load(&leader, "logs", "old");
     leader.must(200, "POST", "/logs/_flush", None);
@@ -61,7 +64,8 @@ fn files_and_operations_reach_a_follower_compressed_unless_it_declines() {
     assert!(packed_files < plain_files * 9 / 10, "{packed_files} and {plain_files}");
     let sources = load(&leader, "logs", "new");
     let [packed, plain] = received_with(2 * DOCUMENTS);
-    let (packed, plain) = (packed - packed_files, plain - plain_files);
+    let packed = packed - packed_files;
+    let plain = plain - plain_files;
     assert!(packed < sources / 5 && plain > sources, "{packed} and {plain} for {sources}");
     assert_same(&follower.documents("packed"), &follower.documents("plain"));
 

@@ -54,7 +54,8 @@ fn ci_a_bootstrap_goes_on_after_a_restart_of_the_follower() {
     follower.restart();
     eventually(LIMIT, "the copy ends", || has(&follower, INDEX, "0"));
 
-    let (sent, read_again) = (leader.bytes_read() - before, follower.bytes_read());
+    let sent = leader.bytes_read() - before;
+    let read_again = follower.bytes_read();
     assert!(sent < size * 13 / 10 && read_again < size, "{sent} and {read_again} of {size} bytes");
     level(&follower, INDEX, DOCUMENTS as i64 - 1);
     assert_equal(&follower, &format!("/_plugins/_replication/{INDEX}"));
@@ -75,7 +76,8 @@ fn ci_a_bootstrap_goes_on_after_an_outage_of_the_leader() {
     follower.resume();
     eventually(LIMIT, "the copy ends", || has(&follower, INDEX, "0"));
 
-    let (sent, read_again) = (leader.bytes_read() - before, follower.bytes_read());
+    let sent = leader.bytes_read() - before;
+    let read_again = follower.bytes_read();
     assert!(sent < size * 7 / 10 && read_again < size / 4, "{sent} and {read_again} of {size} bytes");
     level(&follower, INDEX, DOCUMENTS as i64 - 1);
     assert_equal(&follower, &format!("/_plugins/_replication/{INDEX}"));
@@ -122,7 +124,8 @@ fn ci_a_switchover_keeps_the_replicas_and_a_rejoin_reads_little() {
     let bytes_read =
         |clusters: [&TestCluster; 2]| clusters.iter().flat_map(|cluster| cluster.running()).map(TestNode::bytes_read).sum::<u64>();
 
-    let (copies, before) = (in_sync(&east), bytes_read([&east, &west]));
+    let copies = in_sync(&east);
+    let before = bytes_read([&east, &west]);
     let operation = west.any().must(200, "POST", &format!("{GROUP}/_switchover?wait_for_completion=true&timeout=60s"), None);
     assert_eq!(operation["state"], "done", "{operation}");
     settle(&east);

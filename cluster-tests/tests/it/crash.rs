@@ -106,10 +106,13 @@ fn ci_acknowledged_writes_survive_kills_and_the_follower_goes_on() {
     leader.must(200, "PUT", "/w", Some(&index));
     follow(&leader, &follower, "w", "w");
 
-    let (stop, acknowledged) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let acknowledged = Arc::new(AtomicUsize::new(0));
     let writers: Vec<_> = (0..WRITERS)
         .map(|writer| {
-            let (url, stop, acknowledged) = (leader.url(), Arc::clone(&stop), Arc::clone(&acknowledged));
+            let url = leader.url();
+            let stop = Arc::clone(&stop);
+            let acknowledged = Arc::clone(&acknowledged);
             std::thread::spawn(move || write(&url, writer, &stop, &acknowledged))
         })
         .collect();

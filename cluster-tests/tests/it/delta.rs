@@ -31,7 +31,8 @@ fn text(n: usize, round: &str) -> String {
 }
 
 fn write(node: &TestNode, index: &str, ids: impl IntoIterator<Item = usize>, round: &str) {
-    let (mut lines, drawn) = (String::new(), Varied::named(index));
+    let mut lines = String::new();
+    let drawn = Varied::named(index);
     for n in ids {
         let mut document = json!({"id": format!("d{n}"), "round": round, "text": text(n, round)});
         // Filling every document would make the large loads slow.
@@ -123,7 +124,8 @@ fn search(url: &str, index: &str, least: u64, stop: &AtomicBool, answered: &Atom
 
 /// Runs `work` while another thread continuously searches the index.
 fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce() -> T) -> T {
-    let (stop, answered) = (AtomicBool::new(false), AtomicU64::new(0));
+    let stop = AtomicBool::new(false);
+    let answered = AtomicU64::new(0);
     let url = node.url();
     let outcome = std::thread::scope(|scope| {
         let searching = scope.spawn(|| search(&url, index, least, &stop, &answered));
@@ -139,7 +141,8 @@ fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce
 #[test]
 fn ci_the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
     const DOCUMENTS: usize = 4_000;
-    let (mut old, new) = (TestNode::start(NODE, "delta-old"), TestNode::start(NODE, "delta-new"));
+    let mut old = TestNode::start(NODE, "delta-old");
+    let new = TestNode::start(NODE, "delta-new");
     old.must(200, "PUT", "/o", Some(&index("o", 2, json!({}))));
     for part in 0..8 {
         write(&old, "o", part * DOCUMENTS / 8..(part + 1) * DOCUMENTS / 8, "first");
@@ -185,7 +188,8 @@ fn ci_the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
     let expected: BTreeSet<_> = expected.map(|(reason, id, round)| (reason.to_owned(), id.to_owned(), round.to_owned())).into();
     assert_eq!(saved(&status), expected, "{status}");
     assert_eq!((sum(&status, "/documents/dropped"), sum(&status, "/documents/brought_back")), (5, 2), "{status}");
-    let (moved, total) = (sum(&status, "/bytes_moved"), sum(&status, "/bytes_total"));
+    let moved = sum(&status, "/bytes_moved");
+    let total = sum(&status, "/bytes_total");
     assert!(moved * 10 < total, "{moved} of {total} bytes moved");
     // The old leader also takes the new leader's mappings, aliases and settings.
     let described = old.must(200, "GET", "/o", None);
@@ -209,7 +213,9 @@ fn ci_the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
 #[test]
 fn ci_followers_of_an_index_resync_when_it_fails_back() {
     const DOCUMENTS: usize = 600;
-    let (mut old, new, third) = (TestNode::start(NODE, "fork-old"), TestNode::start(NODE, "fork-new"), TestNode::start(NODE, "fork-third"));
+    let mut old = TestNode::start(NODE, "fork-old");
+    let new = TestNode::start(NODE, "fork-new");
+    let third = TestNode::start(NODE, "fork-third");
     old.must(200, "PUT", "/k", Some(&index("k", 2, json!({}))));
     write(&old, "k", 0..DOCUMENTS, "first");
     for follower in [&new, &third] {
@@ -258,7 +264,8 @@ fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
 
 #[test]
 fn ci_a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
-    let (old, new) = (TestNode::start(NODE, "halted-old"), TestNode::start(NODE, "halted-new"));
+    let old = TestNode::start(NODE, "halted-old");
+    let new = TestNode::start(NODE, "halted-new");
     old.must(200, "PUT", "/h", Some(&index("h", 2, json!({}))));
     write(&old, "h", 0..1_000, "first");
     follow(&old, &new, "h", "h");
@@ -290,7 +297,8 @@ fn ci_a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
 
 #[test]
 fn replication_onto_an_index_without_shared_history_is_refused() {
-    let (leader, follower) = (TestNode::start(NODE, "stranger-leader"), TestNode::start(NODE, "stranger-follower"));
+    let leader = TestNode::start(NODE, "stranger-leader");
+    let follower = TestNode::start(NODE, "stranger-follower");
     for node in [&leader, &follower] {
         node.must(200, "PUT", "/s", Some(&index("s", 1, json!({}))));
         write(node, "s", 0..10, "own");
@@ -306,7 +314,8 @@ fn replication_onto_an_index_without_shared_history_is_refused() {
 #[test]
 fn nightly_a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
     const DOCUMENTS: usize = 3_000;
-    let (leader, follower) = (TestNode::start(NODE, "gone-history-leader"), TestNode::start(NODE, "gone-history-follower"));
+    let leader = TestNode::start(NODE, "gone-history-leader");
+    let follower = TestNode::start(NODE, "gone-history-follower");
     leader.must(200, "PUT", "/g", Some(&index("g", 1, json!({"index.gc_deletes": "0s"}))));
     let period = |period: Value| {
         leader.must(200, "PUT", "/g/_settings", Some(&json!({"index.soft_deletes.retention_lease.period": period})));
@@ -340,7 +349,8 @@ fn nightly_a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answe
     });
     verify(&follower, "g");
     assert_same(&leader.documents("g"), &follower.documents("g"));
-    let (moved, total) = (sum(&status, "/bytes_moved"), sum(&status, "/bytes_total"));
+    let moved = sum(&status, "/bytes_moved");
+    let total = sum(&status, "/bytes_total");
     assert!(moved * 10 < total, "{moved} of {total} bytes moved");
     assert_eq!(sum(&status, "/documents/dropped"), 0, "{status}");
     write(&leader, "g", [0], "last");
@@ -359,7 +369,8 @@ fn await_cluster_caught_up(leader: &TestCluster, follower: &TestCluster, index: 
 #[test]
 fn nightly_the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     const DOCUMENTS: usize = 2_000;
-    let (leader, mut back) = (TestCluster::start(NODE, "delta-east", 3), TestCluster::start(NODE, "delta-west", 3));
+    let leader = TestCluster::start(NODE, "delta-east", 3);
+    let mut back = TestCluster::start(NODE, "delta-west", 3);
     let mut body = index("w", 2, json!({"index.unassigned.node_left.delayed_timeout": "0s"}));
     body["settings"]["number_of_replicas"] = json!(1);
     leader.any().must(200, "PUT", "/w", Some(&body));
@@ -375,7 +386,8 @@ fn nightly_the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     for (round, delay) in [0, 30, 80, 150, 250, 400].into_iter().enumerate() {
         // The clusters diverge: each takes its own writes.
         back.any().must(200, "POST", "/_plugins/_replication/w/_stop", Some(&json!({})));
-        let (lost, mine) = (format!("lost-{round}"), format!("leader-{round}"));
+        let lost = format!("lost-{round}");
+        let mine = format!("leader-{round}");
         let gone: Vec<usize> = (0..40).map(|n| n * 7 + round).collect();
         write(back.any(), "w", gone.iter().copied().chain([DOCUMENTS + round]), &lost);
         write(leader.any(), "w", (0..300).map(|n| n * 5 + round), &mine);

@@ -17,7 +17,8 @@ fn script(name: &str) -> Command {
 /// Runs a command that must exit with `code`. Returns its standard output and error.
 fn run(command: &mut Command, code: i32) -> (String, String) {
     let output = command.output().unwrap();
-    let (printed, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{printed}\n{errors}");
     (printed.into(), errors.into())
 }
@@ -104,7 +105,8 @@ fn shell(commands: &str) -> Command {
 
 #[test]
 fn req_reads_a_piped_body_and_leaves_other_input_alone() {
-    let (node, folder) = (TestNode::start(NODE, "piped"), tempfile::tempdir().unwrap());
+    let node = TestNode::start(NODE, "piped");
+    let folder = tempfile::tempdir().unwrap();
     let commands = r#"
         echo '{"t": "from a pipe"}' | tandem req PUT /a/_doc/1 --quiet
         echo '{"t": "from a file"}' > body

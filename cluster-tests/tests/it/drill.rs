@@ -147,7 +147,9 @@ fn ci_a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_ope
     west.must(200, "POST", &format!("{GROUP}/_resume"), None);
     syncing(&west, 2);
 
-    let (id, client, is_done) = (|number: usize| format!("{number:05}"), east.client(), AtomicBool::new(false));
+    let id = |number: usize| format!("{number:05}");
+    let client = east.client();
+    let is_done = AtomicBool::new(false);
     let opened = std::thread::scope(|scope| {
         // Each write begins after the one before was acknowledged, so a moment has the first ones and no gap.
         scope.spawn(|| {
@@ -190,7 +192,8 @@ fn ci_a_takeover_during_a_drill_loses_nothing_and_the_former_leader_never_gets_t
     west.must(200, "PUT", GROUP, Some(&group));
     // On a machine that stalls, the lead may have moved.
     let lost = regions.leader_with_heir();
-    let (leader, standby) = (&regions.sides[lost], &regions.sides[1 - lost]);
+    let leader = &regions.sides[lost];
+    let standby = &regions.sides[1 - lost];
     regions::write_eventually(leader, 0);
     open(standby);
     write(standby, "drill-shop-orders", "before");
@@ -209,7 +212,8 @@ fn ci_a_takeover_during_a_drill_loses_nothing_and_the_former_leader_never_gets_t
         regions.sides[lost].client().json("PUT", "/drill-shop-orders/_doc/early?pipeline=redirect", Some(&json!({}))).unwrap();
     assert!(status >= 400, "{early}");
     regions.leader_with_heir();
-    let (former, survivor) = (&regions.sides[lost], &regions.sides[1 - lost]);
+    let former = &regions.sides[lost];
+    let survivor = &regions.sides[1 - lost];
     write(survivor, "drill-shop-orders", "rejoined");
     assert_eq!(ids(survivor, "drill-*"), ["0", "after", "before", "rejoined"]);
     eventually(LIMIT, "the former leader has every write", || has(former, "shop-orders", "2"));

@@ -39,10 +39,13 @@ fn ci_acknowledged_writes_survive_the_death_of_any_node() {
     cluster.any().must(200, "PUT", "/w", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 1}})));
     cluster.wait_for_green();
     let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url()).collect();
-    let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let count = Arc::new(AtomicUsize::new(0));
     let writers: Vec<_> = (0..WRITERS)
         .map(|writer| {
-            let (urls, stop, count) = (urls.clone(), Arc::clone(&stop), Arc::clone(&count));
+            let urls = urls.clone();
+            let stop = Arc::clone(&stop);
+            let count = Arc::clone(&count);
             std::thread::spawn(move || write(&urls, writer, &stop, &count))
         })
         .collect();
@@ -55,7 +58,8 @@ fn ci_acknowledged_writes_survive_the_death_of_any_node() {
             _ => round % cluster.nodes.len(),
         };
         cluster.nodes[victim].kill();
-        let (killed, before) = (Instant::now(), count.load(Ordering::Relaxed));
+        let killed = Instant::now();
+        let before = count.load(Ordering::Relaxed);
         eventually(Duration::from_secs(20), "writes go on without the node", || count.load(Ordering::Relaxed) > before + 50);
         eprintln!("round {round}: 50 writes {} ms after the kill", killed.elapsed().as_millis());
         cluster.nodes[victim].restart();
@@ -100,7 +104,8 @@ fn ci_a_node_shuts_down_even_if_its_primaries_have_no_other_copies() {
     let index = json!({"settings": {"number_of_shards": 24, "number_of_replicas": 2}});
     cluster.any().must(200, "PUT", "/w", Some(&index));
     cluster.wait_for_green();
-    let (asked, gone) = (cluster.manager(), (cluster.manager() + 1) % 3);
+    let asked = cluster.manager();
+    let gone = (cluster.manager() + 1) % 3;
     cluster.nodes[gone].kill();
     // Nothing is written, so the unassigned copies stay in the in-sync set.
     eventually(Duration::from_secs(20), "the loss of the copies is known", || {

@@ -75,7 +75,8 @@ fn assert_like_plain(node: &TestNode, preference: &str) {
 
 #[test]
 fn nightly_every_name_is_searched_like_a_plain_one_on_every_copy_and_after_a_merge_and_a_restart() {
-    let (cluster, mut follower) = (TestCluster::start(NODE, "names", 2), TestNode::start(NODE, "names-follower"));
+    let cluster = TestCluster::start(NODE, "names", 2);
+    let mut follower = TestNode::start(NODE, "names-follower");
     let leader = cluster.any();
     let of_all = |value: &Value| names().into_iter().chain([PLAIN.to_owned()]).map(|name| (name, value.clone())).collect::<Value>();
     for (number, (definition, values, ..)) in kinds().into_iter().enumerate() {

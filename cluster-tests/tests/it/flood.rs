@@ -1,8 +1,8 @@
 //! Requests beyond the indexing pressure limit are refused at once, and acknowledged writes are kept.
 
+use crate::NODE;
 use procfs_core::FromRead as _;
 use procfs_core::process::Status;
-use crate::NODE;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io::{self, Read as _, Write as _};
@@ -91,7 +91,8 @@ fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledg
     let answers: Vec<io::Result<String>> = thread::scope(|scope| {
         let running: Vec<_> = (0..CONNECTIONS)
             .map(|connection| {
-                let (node, together) = (&node, Arc::clone(&together));
+                let node = &node;
+                let together = Arc::clone(&together);
                 scope.spawn(move || {
                     let body = bulk((0..DOCUMENTS).map(|n| format!("{connection}-{n}")));
                     let half = half_sent(node, &body);
@@ -104,7 +105,8 @@ fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledg
     });
     let grown = resident_bytes(&node) - before;
 
-    let (mut taken, mut refused) = (0, 0);
+    let mut taken = 0;
+    let mut refused = 0;
     for answer in answers.into_iter().map(Result::unwrap) {
         let head = answer.split_once("\r\n\r\n").unwrap().0.to_lowercase();
         if head.starts_with("http/1.1 429") {
@@ -159,7 +161,8 @@ fn ci_aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_s
         let running: Vec<_> = (0..20)
             .map(|client| {
                 scope.spawn({
-                    let (ask, aggregation) = (&ask, &heavy[client % heavy.len()]);
+                    let ask = &ask;
+                    let aggregation = &heavy[client % heavy.len()];
                     move || ask(aggregation)
                 })
             })

@@ -113,7 +113,8 @@ async fn ask_everything(address: &str, uuid: &str) {
 
 #[test]
 fn ci_a_leader_survives_arbitrary_transport_requests() {
-    let (leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "asking"));
+    let leader = TestNode::start(NODE, "asked");
+    let follower = TestNode::start(NODE, "asking");
     let mapping = json!({"properties": {"id": {"type": "keyword"}}});
     let index = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0}, "mappings": mapping});
     leader.must(200, "PUT", "/h", Some(&index));

@@ -59,7 +59,8 @@ fn ci_a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before
 
 #[test]
 fn ci_a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_deletion() {
-    let (leader, follower) = (TestNode::start(NODE, "lifecycle-leader"), TestNode::start_with(NODE, "lifecycle-follower", &[OFTEN]));
+    let leader = TestNode::start(NODE, "lifecycle-leader");
+    let follower = TestNode::start_with(NODE, "lifecycle-follower", &[OFTEN]);
     let actions = json!([{"replica_count": {"number_of_replicas": 0}}, {"rollover": {}}]);
     let hot =
         json!({"name": "hot", "actions": actions, "transitions": [{"state_name": "gone", "conditions": {"min_rollover_age": "1ms"}}]});

@@ -10,7 +10,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 /// Returns two clusters that both lead the index `m`, which has one shared document.
 fn forked(name: &str) -> (TestNode, TestNode) {
-    let (east, west) = (TestNode::start(NODE, &format!("{name}-east")), TestNode::start(NODE, &format!("{name}-west")));
+    let east = TestNode::start(NODE, &format!("{name}-east"));
+    let west = TestNode::start(NODE, &format!("{name}-west"));
     east.must(200, "PUT", "/m", Some(&json!({"settings": {"number_of_replicas": 0}})));
     east.must(201, "PUT", "/m/_doc/shared", Some(&json!({"v": 0})));
     follow(&east, &west, "m", "m");

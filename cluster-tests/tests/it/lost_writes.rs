@@ -27,7 +27,8 @@ pub(crate) fn save(node: &TestNode, index: &str, operations: &[(String, u32, Opt
 
 /// Returns `written`, `present`, `discarded`, `conflicts` and `failed` of a replay.
 fn replay(node: &TestNode, target: &str, body: &Value) -> [u64; 5] {
-    let (mut body, mut counts) = (body.clone(), [0; 5]);
+    let mut body = body.clone();
+    let mut counts = [0; 5];
     loop {
         let report = node.must(200, "POST", &format!("{LOST}/{target}"), Some(&body));
         for (count, key) in counts.iter_mut().zip(["written", "present", "discarded", "conflicts", "failed"]) {
@@ -46,7 +47,8 @@ fn list(node: &TestNode) -> Value {
 
 #[test]
 fn a_former_leader_replays_its_lost_writes_in_the_new_one() {
-    let (old, new) = (TestNode::start(NODE, "lost-old"), TestNode::start(NODE, "lost-new"));
+    let old = TestNode::start(NODE, "lost-old");
+    let new = TestNode::start(NODE, "lost-new");
     let stamp = json!({"processors": [{"script": {"source": "ctx.passes += 1"}}]});
     for node in [&old, &new] {
         node.must(200, "PUT", "/_ingest/pipeline/stamp", Some(&stamp));
@@ -162,7 +164,8 @@ fn ci_copies_on_several_nodes_count_once_and_a_lost_node_is_named() {
 #[test]
 fn ci_definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_the_leader() {
     const GROUP: &str = "/_plugins/_replication/_group/standby";
-    let (mut east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let mut east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     let connect = |node: &TestNode, other: &TestNode| {
         let settings =
             json!({"cluster.remote.other.seeds": [other.seed()], "plugins.replication.standby.allowed_clusters": ["east", "west"]});
@@ -220,7 +223,8 @@ fn ci_definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_
     assert_eq!((&named("p")["lost"]["description"], &named("p")["current"]["description"]), (&json!("of east"), &json!("of west")));
     assert_eq!(findings(&east, "lost_definitions").len(), 1);
     describe(&west, "newer");
-    let (seen, restore) = (named("p"), |id: &Value| format!("/_plugins/_replication/_deleted/{}/_restore", id.as_str().unwrap()));
+    let seen = named("p");
+    let restore = |id: &Value| format!("/_plugins/_replication/_deleted/{}/_restore", id.as_str().unwrap());
     east.must(409, "POST", &restore(&seen["id"]), Some(&json!({"overwrite": true, "if_digest": seen["current_digest"]})));
     let current = || list(&east)["definitions"].as_array().unwrap().iter().find(|one| one["name"] == "p").unwrap().clone();
     eventually(LIMIT, "east has the newer version", || current()["current"]["description"] == "newer");

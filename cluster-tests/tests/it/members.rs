@@ -67,7 +67,9 @@ fn a_node_with_shards_refuses_to_lose_the_data_role_unless_it_has_run_without_it
 fn ci_nodes_obey_their_roles_and_may_change_their_address() {
     let mut cluster = TestCluster::start(NODE, "members", 5);
     wait_for_voters(&cluster, "all five vote", |voters| voters.len() == 5);
-    let (data_only, manager_only, moved) = (4, 3, 2);
+    let data_only = 4;
+    let manager_only = 3;
+    let moved = 2;
     for (node, roles) in [(data_only, "data"), (manager_only, "cluster_manager")] {
         cluster.nodes[node].terminate();
         cluster.nodes[node].configure([format!("node.roles={roles}")]);

@@ -71,7 +71,8 @@ fn ci_a_search_skips_lost_shards_unless_partial_results_are_disallowed() {
     let victim = cluster.primary_of("p", 1);
     cluster.nodes[victim].kill();
     let found = cluster.any().must(200, "GET", "/p/_search?size=100", None);
-    let (failed, hits) = (found["_shards"]["failed"].as_u64().unwrap(), found["hits"]["hits"].as_array().unwrap().len());
+    let failed = found["_shards"]["failed"].as_u64().unwrap();
+    let hits = found["hits"]["hits"].as_array().unwrap().len();
     assert!(failed >= 1 && hits > 0 && hits < 60, "{found}");
     cluster.any().must(503, "GET", "/p/_search?allow_partial_search_results=false", None);
 }

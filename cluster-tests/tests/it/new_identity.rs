@@ -36,7 +36,8 @@ fn three_nodes_with_a_document() -> TestCluster {
 
 #[test]
 fn ci_a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
-    let (mut regions, backups) = (Regions::start(), tempfile::tempdir().unwrap());
+    let mut regions = Regions::start();
+    let backups = tempfile::tempdir().unwrap();
     let repositories = format!("path.repo={}", backups.path().display());
     regions.sides[1].kill();
     regions.sides[1].configure([repositories.clone()]);
@@ -98,7 +99,8 @@ fn ci_a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
 #[test]
 fn nightly_a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node() {
     let mut original = three_nodes_with_a_document();
-    let (uuid, mut nodes) = (uuid_of(original.any()), copies_of(&original.nodes, "east"));
+    let uuid = uuid_of(original.any());
+    let mut nodes = copies_of(&original.nodes, "east");
     original.nodes.iter_mut().for_each(TestNode::kill);
     let traps: Vec<TcpListener> = original.nodes.iter().map(|node| TcpListener::bind(node.seed()).unwrap()).collect();
     nodes.iter_mut().for_each(|node| node.configure([DRILL.to_owned()]));

@@ -88,7 +88,8 @@ fn test_message(node: &TestNode, status: u16, id: &str) -> String {
 
 #[test]
 fn ci_a_message_has_the_form_of_its_channel_and_goes_only_where_the_node_allows() {
-    let (receiver, unlisted) = (Receiver::start(), Receiver::start());
+    let receiver = Receiver::start();
+    let unlisted = Receiver::start();
     let mut node = TestNode::start_with(NODE, "channels", &[&receiver.allowed()]);
     for (kind, key) in [("slack", "text"), ("chime", "Content"), ("microsoft_teams", "text")] {
         channel(&node, kind, kind, &json!({"url": receiver.url(&format!("/{kind}"))}));
@@ -125,7 +126,8 @@ fn ci_a_lifecycle_policy_sends_its_message_once_and_tells_of_its_failure() {
     let (host, port) = receiver.address.split_once(':').unwrap();
     let parts =
         json!({"scheme": "http", "host": host, "port": port.parse::<u16>().unwrap(), "path": "parts", "query_params": {"a": "b&c"}});
-    let (state, retry) = ("\"<!here>\r\nx: y", json!({"count": 1, "delay": "10ms"}));
+    let state = "\"<!here>\r\nx: y";
+    let retry = json!({"count": 1, "delay": "10ms"});
     let to =
         |destination: Value| json!({"destination": destination, "message_template": {"source": "{{ctx.index}} in {{ctx.state.name}}"}});
     let actions = json!([
@@ -151,7 +153,8 @@ fn ci_a_lifecycle_policy_sends_its_message_once_and_tells_of_its_failure() {
 
 #[test]
 fn ci_the_channels_of_events_hear_of_a_paused_follower_a_takeover_and_a_failed_snapshot() {
-    let (receiver, folder) = (Receiver::start(), tempfile::tempdir().unwrap());
+    let receiver = Receiver::start();
+    let folder = tempfile::tempdir().unwrap();
     let leader = TestNode::start(NODE, "events-leader");
     let node = TestNode::start_with(NODE, "events", &[&receiver.allowed(), &format!("path.repo={}", folder.path().display())]);
     channel(&node, "hook", "webhook", &json!({"url": receiver.url("/flaky")}));
@@ -187,7 +190,8 @@ fn ci_the_channels_of_events_hear_of_a_paused_follower_a_takeover_and_a_failed_s
 
 #[test]
 fn the_channels_of_events_hear_of_a_paused_push() {
-    let (receiver, old) = (Receiver::start(), TestNode::start(NODE, "events-target"));
+    let receiver = Receiver::start();
+    let old = TestNode::start(NODE, "events-target");
     let node = TestNode::start_with(NODE, "events-push", &[&receiver.allowed(), &format!("cluster.remote.old.url={}", old.url())]);
     channel(&node, "hook", "webhook", &json!({"url": receiver.url("/hook")}));
     node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"notifications.events.channels": ["hook"]}})));

@@ -71,7 +71,9 @@ struct Accepted {
 /// Creates an index, lets `follower` follow it, and sends it what the seed draws. Fields and documents take turns.
 fn generate(leader: &TestNode, follower: &TestNode, seed: u64) -> Accepted {
     let mut random = Random::scrambled(seed);
-    let (index, mut names, mut ids) = (format!("i{seed}"), Vec::new(), BTreeSet::new());
+    let index = format!("i{seed}");
+    let mut names = Vec::new();
+    let mut ids = BTreeSet::new();
     leader.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 1}})));
     follow(leader, follower, &index, &index);
     for number in 0..DOCUMENTS {
@@ -84,7 +86,8 @@ fn generate(leader: &TestNode, follower: &TestNode, seed: u64) -> Accepted {
             names.push(field);
         }
         let field: String = random.pick(&names).clone();
-        let (document, refresh) = (json!({field: value(&mut random)}), number % 20 == 0);
+        let document = json!({field: value(&mut random)});
+        let refresh = number % 20 == 0;
         if is_accepted(leader, &format!("/{index}/_doc/{number}?refresh={refresh}"), &document) {
             ids.insert(number.to_string());
         }

@@ -133,7 +133,8 @@ fn a_change_of_voters_is_completed_by_the_next_manager() {
     let joint = regex::Regex::new(r#""configs":\[\[\d+\],\["#).unwrap();
     let (tell, told) = mpsc::channel();
     for (node, link) in &mut others {
-        let (joint, tell) = (joint.clone(), tell.clone());
+        let joint = joint.clone();
+        let tell = tell.clone();
         link.filter(move |message| !(joint.is_match(message) && tell.send(()).is_ok()));
         node.spawn();
     }
@@ -153,7 +154,8 @@ fn a_change_of_voters_is_completed_by_the_next_manager() {
 fn ci_a_leader_without_a_quorum_sends_nothing_until_one_is_back() {
     let mut cluster = three_nodes("muted", NEAR);
     let manager = cluster.manager();
-    let (paused, killed) = ((manager + 1) % 3, (manager + 2) % 3);
+    let paused = (manager + 1) % 3;
+    let killed = (manager + 2) % 3;
     let last_append = Arc::new(Mutex::new(Instant::now()));
     let seen = Arc::clone(&last_append);
     cluster.links[paused].filter(move |message| {

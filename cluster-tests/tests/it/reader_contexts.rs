@@ -67,7 +67,8 @@ fn ci_a_scroll_and_a_point_in_time_outlive_writes_merges_and_their_coordinating_
 
 #[test]
 fn a_search_spans_two_clusters_and_skips_a_lost_one_only_if_told_to() {
-    let (near, mut far) = (TestNode::start(NODE, "near"), TestCluster::start(NODE, "far", 2));
+    let near = TestNode::start(NODE, "near");
+    let mut far = TestCluster::start(NODE, "far", 2);
     far.any().must(200, "PUT", "/docs", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}})));
     write(far.any(), 0..20, 0);
     write(&near, 20..30, 0);

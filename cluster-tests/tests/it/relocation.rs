@@ -22,7 +22,8 @@ type Written = BTreeMap<String, u64>;
 /// Writes one document at a time. Returns the acknowledged ids and the failures.
 fn write(url: &str, writer: usize, stop: &AtomicBool, count: &AtomicUsize) -> (Written, Vec<String>) {
     let client = Client::new(url).unwrap();
-    let (mut acknowledged, mut failed) = (Written::new(), Vec::new());
+    let mut acknowledged = Written::new();
+    let mut failed = Vec::new();
     for value in 0u64.. {
         if stop.load(Ordering::Relaxed) {
             break;
@@ -51,10 +52,13 @@ fn ci_the_copies_of_an_excluded_node_move_away_under_writes() {
     cluster.any().must(200, "PUT", "/r", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1}})));
     cluster.wait_for_green();
     let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url()).collect();
-    let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let count = Arc::new(AtomicUsize::new(0));
     let writers: Vec<_> = (0..WRITERS)
         .map(|writer| {
-            let (url, stop, count) = (urls[writer % urls.len()].clone(), Arc::clone(&stop), Arc::clone(&count));
+            let url = urls[writer % urls.len()].clone();
+            let stop = Arc::clone(&stop);
+            let count = Arc::clone(&count);
             std::thread::spawn(move || write(&url, writer, &stop, &count))
         })
         .collect();
@@ -105,7 +109,8 @@ fn nightly_a_refresh_reaches_a_replica_that_is_being_moved() {
         let command = json!({"move": {"index": "r", "shard": 0, "from_node": before[1]["node"], "to_node": to}});
         client.must(200, "POST", "/_cluster/reroute", Some(&json!({"commands": [command]})));
         // No pause: only the last write before the target starts can be missed.
-        let (began, mut has_moved) = (Instant::now(), false);
+        let began = Instant::now();
+        let mut has_moved = false;
         while !has_moved {
             assert!(began.elapsed() < MOVE_LIMIT, "the replica does not move: {}", shards());
             written += 1;

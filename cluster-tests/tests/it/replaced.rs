@@ -64,7 +64,8 @@ fn ci_the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
     follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": seeds}})));
     level(&follower, "h", primary(leader.any())["seq_no"]["max_seq_no"].as_i64().unwrap());
     follower.must(200, "POST", "/_plugins/_replication/h/_pause", Some(&json!({})));
-    let (stood, before) = (retaining_seq_no(leader.any()), node_ids(leader.any()));
+    let stood = retaining_seq_no(leader.any());
+    let before = node_ids(leader.any());
     let had = copies(&follower)[0]["seq_no"]["max_seq_no"].as_i64().unwrap();
     for victim in 0..leader.nodes.len() {
         load(leader.any(), 1_000 * (victim + 1), 1_000 * (victim + 2));

@@ -26,8 +26,8 @@ fn ci_every_scenario_passes() {
 fn run_on_pairs(paths: &str, pairs: usize, requests_min: usize) {
     let files: Vec<_> = paths.split(' ').flat_map(files_of).collect();
     let run_part = |part| {
-        let (leader, follower) =
-            (TestNode::start(portable_program(), "scenario-leader"), TestNode::start(portable_program(), "scenario-follower"));
+        let leader = TestNode::start(portable_program(), "scenario-leader");
+        let follower = TestNode::start(portable_program(), "scenario-follower");
         let runner = Runner { leader: leader.client(), server: Server::Tandem, follower: Some((follower.client(), leader.seed())) };
         run(&runner, files.iter().skip(part).step_by(pairs))
     };
@@ -40,9 +40,11 @@ fn run_on_pairs(paths: &str, pairs: usize, requests_min: usize) {
 
 #[test]
 fn nightly_replication_is_the_same_between_clusters_of_three() {
-    let (leader, follower) = (TestCluster::start(NODE, "three-leader", 3), TestCluster::start(NODE, "three-follower", 3));
+    let leader = TestCluster::start(NODE, "three-leader", 3);
+    let follower = TestCluster::start(NODE, "three-follower", 3);
     // The nodes that get the requests are not always the cluster managers.
-    let (asked, other) = (&leader.nodes[1], &follower.nodes[2]);
+    let asked = &leader.nodes[1];
+    let other = &follower.nodes[2];
     let runner = Runner { leader: asked.client(), server: Server::Tandem, follower: Some((other.client(), asked.seed())) };
     assert!(run(&runner, files_of("ccr").iter()) >= 100, "the scenarios send few requests");
 }

@@ -30,7 +30,8 @@ fn retype(node: &mut TestNode) {
 
 #[test]
 fn the_leader_and_the_follower_keep_the_document_count_it_and_go_on() {
-    let (mut leader, follower) = (TestNode::start(NODE, "aside"), TestNode::start(NODE, "aside-follower"));
+    let mut leader = TestNode::start(NODE, "aside");
+    let follower = TestNode::start(NODE, "aside-follower");
     create_panicking(&mut leader);
     leader.must(201, "PUT", "/i/_doc/bad?refresh=true", Some(&json!({"tag": "old"})));
     follow(&leader, &follower, "i", "i");
@@ -55,7 +56,8 @@ fn the_leader_and_the_follower_keep_the_document_count_it_and_go_on() {
 
 #[test]
 fn ci_a_follower_that_cannot_index_what_its_leader_has_indexed_is_not_ready() {
-    let (leader, mut follower) = (TestNode::start(NODE, "indexed"), TestNode::start(NODE, "indexed-follower"));
+    let leader = TestNode::start(NODE, "indexed");
+    let mut follower = TestNode::start(NODE, "indexed-follower");
     leader.must(
         200,
         "PUT",

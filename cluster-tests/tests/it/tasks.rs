@@ -10,7 +10,8 @@ use tandem_cluster_tests::process::eventually;
 #[test]
 fn a_search_on_one_node_is_seen_and_cancelled_from_another() {
     let cluster = TestCluster::start(NODE, "tasks", 2);
-    let (here, there) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let here = &cluster.nodes[0];
+    let there = &cluster.nodes[1];
     here.must(200, "PUT", "/t", Some(&json!({"settings": {"number_of_replicas": 0}})));
     let headers = vec![("content-type".to_owned(), "application/json".to_owned())];
     let write = Request { method: "PUT".into(), target: "/t/_doc/1".into(), headers, body: Some(b"{}".into()), chunked: false };

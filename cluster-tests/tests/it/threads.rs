@@ -1,8 +1,8 @@
 //! The threads of a node are bounded, however many shards it has.
 
+use crate::NODE;
 use procfs_core::FromRead as _;
 use procfs_core::process::Status;
-use crate::NODE;
 use serde_json::json;
 use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
@@ -28,7 +28,8 @@ fn work_on_every_shard(node: &TestNode) {
 #[test]
 fn ci_threads_do_not_grow_with_the_number_of_shards() {
     let node = TestNode::start_with(NODE, "threads", &["node.processors=2.5"]);
-    let (process, mut most) = (node.process_id().unwrap(), 0);
+    let process = node.process_id().unwrap();
+    let mut most = 0;
     std::thread::scope(|scope| {
         let work = scope.spawn(|| work_on_every_shard(&node));
         while !work.is_finished() {

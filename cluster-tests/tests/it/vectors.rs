@@ -22,7 +22,8 @@ fn assert_recall(node: &TestNode, live: Range<u32>) {
     for (options, step) in
         [(json!({"k": 10}), 1), (json!({"k": 10, "filter": {"term": {"third": 0}}}), 3), (json!({"max_distance": 9000}), 1)]
     {
-        let (mut right, mut wrong) = (0, 0);
+        let mut right = 0;
+        let mut wrong = 0;
         for query in (0..20).map(vector) {
             let distance = |id: &u32| vector(*id).iter().zip(query).map(|(a, b)| a.abs_diff(b).pow(2)).sum::<u32>();
             let mut exact: Vec<u32> = live.clone().filter(|id| id % step == 0).collect();
@@ -43,7 +44,8 @@ fn assert_recall(node: &TestNode, live: Range<u32>) {
 
 #[test]
 fn ci_a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
-    let (leader, mut follower) = (TestNode::start(NODE, "vectors-leader"), TestNode::start(NODE, "vectors-follower"));
+    let leader = TestNode::start(NODE, "vectors-leader");
+    let mut follower = TestNode::start(NODE, "vectors-follower");
     let settings = json!({
         "number_of_replicas": 0, "refresh_interval": -1,
         "index.knn": true, "index.knn.algo_param.ef_search": 20, "index.knn.advanced.filtered_exact_search_threshold": 0,

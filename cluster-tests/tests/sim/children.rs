@@ -142,7 +142,8 @@ pub(crate) fn run_test_within(cpu_limit: Duration, test: &str, seed: u64, variab
 
 fn run_now(cpu_limit: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let folder = tempfile::tempdir().unwrap();
-    let (outcome, said) = (folder.path().join("outcome"), folder.path().join("said"));
+    let outcome = folder.path().join("outcome");
+    let said = folder.path().join("said");
     let mut process = Command::new(std::env::current_exe().unwrap())
         .args(["--include-ignored", "--exact", test, "--nocapture"])
         .env(SEED_VARIABLE, seed.to_string())
@@ -163,7 +164,8 @@ fn run_now(cpu_limit: Duration, test: &str, seed: u64, variables: &[(&str, &str)
 /// Waits for a process. If it had to be killed, returns why.
 fn wait_within(process: &mut std::process::Child, cpu_limit: Duration) -> Option<String> {
     let clock = clock_getcpuclockid(Pid::from_raw(process.id().try_into().unwrap())).unwrap();
-    let (mut used, mut last_busy) = (Duration::ZERO, Instant::now());
+    let mut used = Duration::ZERO;
+    let mut last_busy = Instant::now();
     while process.try_wait().unwrap().is_none() {
         // The clock is gone once the process has ended.
         let now_used = clock.now().map_or(used, Duration::from);

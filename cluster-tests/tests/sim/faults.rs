@@ -119,7 +119,8 @@ pub(crate) fn carry_out(sim: &mut Sim<'_>, nodes: &mut [SimNode], act: Act, rand
 pub(crate) fn heal(sim: &mut Sim<'_>, nodes: &mut [SimNode]) {
     for one in 0..nodes.len() {
         for two in one + 1..nodes.len() {
-            let (one, two) = (nodes[one].name().to_owned(), nodes[two].name().to_owned());
+            let one = nodes[one].name().to_owned();
+            let two = nodes[two].name().to_owned();
             sim.set_link_fail_rate(one.as_str(), two.as_str(), 0.0);
             sim.set_link_max_message_latency(one.as_str(), two.as_str(), LATENCY_MAX);
             // Also repairs a link, and delivers the messages that it held.

@@ -114,7 +114,9 @@ impl Run {
             .tcp_capacity(4_096)
             .enable_random_order()
             .build();
-        let (threads, folder, random) = (Threads::new(trace.clone()), folder.to_owned(), Random::new(seed ^ 0x5eed));
+        let threads = Threads::new(trace.clone());
+        let folder = folder.to_owned();
+        let random = Random::new(seed ^ 0x5eed);
         let mut run = Self { sim, nodes: Vec::new(), size, folder, longest, threads: threads.clone(), trace, random };
         (0..size.nodes).for_each(|_| run.add_node());
         run.sim.client("clients", async move {
@@ -126,7 +128,8 @@ impl Run {
 
     /// Starts the next node. Those of the size form the cluster, and later ones join it.
     pub(crate) fn add_node(&mut self) {
-        let (number, founders) = (self.nodes.len(), Vec::from_iter((0..self.size.nodes).map(node_name)));
+        let number = self.nodes.len();
+        let founders = Vec::from_iter((0..self.size.nodes).map(node_name));
         self.nodes.push(SimNode::start(&mut self.sim, &self.folder, &node_name(number), &founders, zone_of(number, self.size.zones)));
     }
 

@@ -56,7 +56,8 @@ impl Threads {
 
     /// Connects one thread to the simulation. The thread is registered under this name until it drops the handle.
     pub(crate) fn way(&self, name: String) -> Arc<dyn SimTransport> {
-        let ((wishes, asked), (answers, told)) = (channel(), channel());
+        let (wishes, asked) = channel();
+        let (answers, told) = channel();
         self.fresh.borrow_mut().push(Outside { name, wishes: asked, answers });
         *self.running.borrow_mut() += 1;
         Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
@@ -64,7 +65,8 @@ impl Threads {
 
     /// Returns a handle that can only read the time.
     pub(crate) fn clock(&self) -> Arc<dyn SimTransport> {
-        let ((wishes, _), (_, told)) = (channel(), channel());
+        let (wishes, _) = channel();
+        let (_, told) = channel();
         Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
     }
 

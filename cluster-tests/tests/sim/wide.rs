@@ -23,7 +23,8 @@ const FILES_BESIDES: usize = 1_000;
 #[test]
 #[ignore = "subprocess"]
 fn a_wide_cluster_keeps_every_write_and_pays_only_for_what_changes() {
-    let (seed, size) = (children::given_seed(), SMALL.or_given());
+    let seed = children::given_seed();
+    let size = SMALL.or_given();
     if std::env::var_os("TANDEM_LOG").is_some() {
         tandem_search::logging::start();
     }

@@ -16,7 +16,8 @@ fn load(node: &TestNode, index: &str) {
 
 #[test]
 fn each_release_bootstraps_from_the_other_and_verifies_as_equal() {
-    let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
+    let old = TestNode::start(previous(), "old");
+    let new = TestNode::start(CURRENT, "new");
     for (leader, follower, index) in [(&old, &new, "from-old"), (&new, &old, "from-new")] {
         load(leader, index);
         follow(leader, follower, index, index);

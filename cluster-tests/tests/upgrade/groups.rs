@@ -106,7 +106,8 @@ impl Regions {
         eventually(LIMIT, "one cluster leads, and the other is an heir", || {
             let states = [EAST, WEST].map(|side| get(self.0[side].any(), &format!("{GROUP}/_failover")));
             leader = [EAST, WEST].into_iter().find(|side| {
-                let (own, other) = (&states[*side], &states[1 - *side]);
+                let own = &states[*side];
+                let other = &states[1 - *side];
                 own["state"] == "leading" && own["heirs"] == json!(["east", "west"]) && other["takeover"]["eligible"] == true
             });
             leader.is_some()
@@ -140,7 +141,8 @@ impl Regions {
 
     fn assert_a_deleted_index_is_retired(&self) {
         let side = self.leader_with_heir();
-        let (leader, follower) = (self.0[side].any(), self.0[1 - side].any());
+        let leader = self.0[side].any();
+        let follower = self.0[1 - side].any();
         leader.must(200, "PUT", "/shop-old", Some(&varied("shop-old", json!({"settings": {"number_of_replicas": 0}}))));
         leader.must(201, "PUT", "/shop-old/_doc/1", Some(&json!({})));
         eventually(LIMIT, "the follower has the index", || get(follower, "/shop-old/_doc/1")["found"] == true);

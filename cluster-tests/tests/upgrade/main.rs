@@ -101,7 +101,8 @@ fn a_node_that_was_down_while_the_others_were_upgraded_joins_once_it_is_too() {
 
 #[test]
 fn clusters_a_release_apart_follow_each_other() {
-    let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
+    let old = TestNode::start(previous(), "old");
+    let new = TestNode::start(CURRENT, "new");
     for (leader, follower, index) in [(&old, &new, "from-old"), (&new, &old, "from-new")] {
         let definition = json!({"settings": {"codec": "best_compression"}, "mappings": {"properties": {"id": {"type": "keyword"}}}});
         leader.must(200, "PUT", &format!("/{index}"), Some(&definition));
@@ -122,7 +123,8 @@ fn clusters_a_release_apart_follow_each_other() {
 
 #[test]
 fn the_command_line_fails_back_between_clusters_a_release_apart() {
-    let (old, new) = (TestNode::start(previous(), "old"), TestNode::start(CURRENT, "new"));
+    let old = TestNode::start(previous(), "old");
+    let new = TestNode::start(CURRENT, "new");
     for (from, to) in [(&old, &new), (&new, &old)] {
         let name = to.must(200, "GET", "/", None)["cluster_name"].take();
         let seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", name.as_str().unwrap()): [to.seed()]}});

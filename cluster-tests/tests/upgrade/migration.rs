@@ -59,7 +59,8 @@ impl Move {
 
     /// Writes one more document, to whichever cluster takes it.
     fn write(&mut self) {
-        let (target, document) = (format!("/orders/_doc/{}", self.written), json!({"n": self.written}));
+        let target = format!("/orders/_doc/{}", self.written);
+        let document = json!({"n": self.written});
         let takes = |node: &TestNode| node.client().json("PUT", &target, Some(&document)).is_ok_and(|(status, _)| status < 300);
         eventually(LIMIT, "a cluster takes the write", || takes(&self.old.node) || takes(&self.node));
         self.written += 1;

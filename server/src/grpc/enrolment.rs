@@ -27,12 +27,14 @@ type RpcResult<T> = Result<Response<T>, Status>;
 #[tonic::async_trait]
 impl Enrolment for EnrolmentHandlers {
     async fn enrol(&self, request: Request<wire::EnrolRequest>) -> RpcResult<wire::EnrolResponse> {
-        let (_context, address) = (context_of(&request, Action("internal:security/enrol"))?, address_of(&request));
+        let _context = context_of(&request, Action("internal:security/enrol"))?;
+        let address = address_of(&request);
         audited(address, certificates::answer_enrol(&self.services.cluster, request.into_inner()).await)
     }
 
     async fn invite(&self, request: Request<wire::InviteRequest>) -> RpcResult<wire::InviteResponse> {
-        let (_context, address) = (context_of(&request, Action("internal:security/invite"))?, address_of(&request));
+        let _context = context_of(&request, Action("internal:security/invite"))?;
+        let address = address_of(&request);
         let outcome = match &self.inviter {
             Some(inviter) => inviter.answer(request.into_inner()).await,
             None => Err(invitation::closed()),
@@ -41,7 +43,8 @@ impl Enrolment for EnrolmentHandlers {
     }
 
     async fn pair(&self, request: Request<wire::PairMessage>) -> RpcResult<wire::PairMessage> {
-        let (context, address) = (context_of(&request, Action("internal:security/pair"))?, address_of(&request));
+        let context = context_of(&request, Action("internal:security/pair"))?;
+        let address = address_of(&request);
         audited(address, pairing::answer_pair(&self.services, &context, request.into_inner()).await)
     }
 }

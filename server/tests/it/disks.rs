@@ -14,7 +14,8 @@ async fn ci_the_flood_stage_block_is_released_when_a_disk_empties_step_by_step()
     {
         let watermarks = json!({"cluster.routing.allocation.disk.watermark": {"low": "1pb", "high": high, "flood_stage": flood}});
         assert_eq!(door.with("PUT", "/_cluster/settings", json!({"transient": watermarks})).await.status, 200);
-        let (cluster, context) = (&door.node.services().cluster, Context::background(Action("test")));
+        let cluster = &door.node.services().cluster;
+        let context = Context::background(Action("test"));
         cluster.wait_for(&context, |state| state.disks.values().any(|disk| disk.level == level).then_some(())).await.unwrap();
         assert_eq!(door.with("POST", "/a/_doc", json!({})).await.status, status, "{level:?}");
     }

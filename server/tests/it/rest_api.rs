@@ -63,7 +63,8 @@ async fn a_malformed_request_is_rejected_before_routing() {
 #[tokio::test]
 async fn head_has_the_headers_of_get_and_no_body() {
     let door = TestDoor::open().await;
-    let (get, head) = (door.get("/").await, door.send("HEAD", "/", "", &[]).await);
+    let get = door.get("/").await;
+    let head = door.send("HEAD", "/", "", &[]).await;
     assert_eq!((head.status, head.bytes.len()), (200, 0));
     for name in ["content-type", "content-length"] {
         assert_eq!(get.header(name), head.header(name), "{name}");

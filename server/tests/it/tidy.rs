@@ -160,8 +160,13 @@ fn the_number_of_json_macros_outside_tests_only_falls() {
 #[test]
 fn only_the_bridge_asks_whether_a_leader_is_a_rest_leader() {
     // Besides it: the stored type, the command that commits it, and the list of the connections that can be migrated.
-    const EXEMPT: [&str; 5] =
-        ["bridge", "state/src/lib.rs", "state/src/replication.rs", "state/src/command/replication.rs", "rest/src/replication/migration/mod.rs"];
+    const EXEMPT: [&str; 5] = [
+        "bridge",
+        "state/src/lib.rs",
+        "state/src/replication.rs",
+        "state/src/command/replication.rs",
+        "rest/src/replication/migration/mod.rs",
+    ];
     const ASKING: [&str; 4] = [".rest", "RestLeader", "bridge::is_rest", "bridge::aliases"];
     let has_word = |code: &str, word: &str| {
         code.split(word).skip(1).any(|after| !after.starts_with(|next: char| next.is_alphanumeric() || next == '_'))
@@ -186,7 +191,8 @@ fn only_the_bridge_asks_whether_a_leader_is_a_rest_leader() {
 fn cargo_run_fetches_all_that_the_tests_need() {
     let root = server().join("..");
     let members = ["proto", "server", "cluster-tests", "cluster-tests/fuzz"].map(|member| root.join(member));
-    let (mut built, mut tested) = (Vec::new(), Vec::new());
+    let mut built = Vec::new();
+    let mut tested = Vec::new();
     for member in members.into_iter().chain(CRATES.map(|name| crates().join(name))) {
         for section in text_of(&member.join("Cargo.toml")).split("\n[") {
             let (title, lines) = section.split_once('\n').unwrap_or_default();

@@ -15,7 +15,9 @@ const TEMPTATION_LEASES: u32 = 3;
 impl Director<'_> {
     /// The clone could confirm a write that the real follower cannot get. Then the leader is lost.
     pub(super) fn clone_follower(&mut self) -> Checked {
-        let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
+        let operator = self.operator;
+        let leader = self.leader;
+        let follower = self.leader.other();
         self.act(Act::KeepCopy(follower));
         self.change_and_write()?;
         let mut steps = self.draw(Change::Write)?;
@@ -44,7 +46,8 @@ impl Director<'_> {
 
     /// The record still names the follower as an heir. The leader may be lost at the same time, or soon afterwards.
     pub(super) fn put_follower_back(&mut self) -> Checked {
-        let (leader, follower) = (self.leader, self.leader.other());
+        let leader = self.leader;
+        let follower = self.leader.other();
         self.act(Act::KeepCopy(follower));
         self.change_and_write()?;
         self.act(Act::PutBack(follower));
@@ -63,7 +66,8 @@ impl Director<'_> {
 
     /// The witness forgets a takeover. With the old leader, which has missed that too, it would be a quorum.
     pub(super) fn put_witness_back(&mut self) -> Checked {
-        let (old, new) = (self.leader, self.leader.other());
+        let old = self.leader;
+        let new = self.leader.other();
         self.act(Act::KeepCopy(Region::Witness));
         self.act(Act::Kill(old));
         self.await_lead(&[new])?;

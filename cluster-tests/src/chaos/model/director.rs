@@ -95,7 +95,8 @@ impl<'a> Director<'a> {
             for step in self.draw(change)? {
                 if !change.is_atomic() {
                     // A shrink needs a node with a copy of every shard.
-                    let (operator, leader) = (self.operator, self.leader);
+                    let operator = self.operator;
+                    let leader = self.leader;
                     self.insist("starting all copies", || operator.is_whole(leader))?;
                 }
                 self.perform(&step)?;
@@ -177,7 +178,8 @@ impl<'a> Director<'a> {
     }
 
     fn view(&self, region: Region) -> Checked<Value> {
-        let (operator, definitions) = (self.operator, self.steps.definitions());
+        let operator = self.operator;
+        let definitions = self.steps.definitions();
         self.insist("reading a cluster", || view::read(operator, region, &definitions))
     }
 
@@ -234,7 +236,8 @@ impl<'a> Director<'a> {
 
     /// Waits until one cluster leads and the other is an heir.
     pub(super) fn settle(&mut self) -> Checked {
-        let (operator, candidates) = (self.operator, [self.leader, self.leader.other()]);
+        let operator = self.operator;
+        let candidates = [self.leader, self.leader.other()];
         let leader = self.insist("becoming an heir", || {
             let leader = leader_among(operator, &candidates)?;
             operator.is_armed(leader)?;

@@ -62,7 +62,8 @@ impl Director<'_> {
         steps.iter().try_for_each(|step| self.perform(step))?;
         self.begin_fault(fault)?;
 
-        let (leader, follower) = (self.leader, self.leader.other());
+        let leader = self.leader;
+        let follower = self.leader.other();
         let response = self.inject(fault, &impatient(&hit))?;
         let response = response.filter(|(status, body)| *status < 300 && body["acknowledged"] != false);
         if Fault::TAKEOVERS.contains(&fault) {
@@ -82,7 +83,8 @@ impl Director<'_> {
 
     /// Sends the request and injects the fault, which is still in place afterwards.
     pub(super) fn inject(&mut self, fault: Fault, call: &Call) -> Checked<Response> {
-        let (leader, follower) = (self.leader, self.leader.other());
+        let leader = self.leader;
+        let follower = self.leader.other();
         Ok(match fault {
             Fault::LeaderKilled | Fault::LeaderRebuilt => self.send_before(call, &[Act::Kill(leader)]),
             Fault::LeaderCutOff => self.send_around(call, &[Act::Cut(leader, follower), Act::Cut(leader, Region::Witness)]),
@@ -133,7 +135,8 @@ impl Director<'_> {
     }
 
     fn switch(&mut self, call: &Call) -> Checked<Response> {
-        let (operator, follower) = (self.operator, self.leader.other());
+        let operator = self.operator;
+        let follower = self.leader.other();
         let response = if self.plan.rebuilds && self.random.percent(70) {
             // The server goes on with the operation, and the request meets one of its steps.
             self.insist("starting the switch", || operator.send(follower, "POST", &format!("{GROUP}/_switchover"), None))?;

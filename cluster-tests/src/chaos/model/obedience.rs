@@ -20,8 +20,11 @@ const DELETE_WITH_LEADER: &str = "plugins.replication.replicate.delete_index";
 impl Director<'_> {
     /// A document panics on every copy that indexes it. Both regions restart with it in their translogs.
     pub(super) fn fail_in_indexing(&mut self) -> Checked {
-        let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
-        let (target, source) = (format!("/{SOURCE}/_doc/failing"), json!({FAILING_FIELD: self.report.counts.faults}));
+        let operator = self.operator;
+        let leader = self.leader;
+        let follower = self.leader.other();
+        let target = format!("/{SOURCE}/_doc/failing");
+        let source = json!({FAILING_FIELD: self.report.counts.faults});
         self.create_source()?;
         self.perform(&step(Call::with("PUT", &target, source.clone())))?;
         for act in [Act::Kill(follower), Act::Kill(leader), Act::Start(follower)] {
@@ -46,7 +49,9 @@ impl Director<'_> {
 
     /// The leader is lost at some step of putting a resized or restored index in the place of its source. The follower may be slow to copy.
     pub(super) fn lose_leader_during_copy(&mut self) -> Checked {
-        let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
+        let operator = self.operator;
+        let leader = self.leader;
+        let follower = self.leader.other();
         self.create_source()?;
         let mut calls = self.draw_replacement()?;
         calls.truncate(1 + self.random.below(calls.len()));
@@ -106,7 +111,8 @@ impl Director<'_> {
 
     /// Sends the leader a request that the plain cluster does not get.
     pub(super) fn send_alone(&mut self, call: &Call) -> Checked {
-        let (operator, leader) = (self.operator, self.leader);
+        let operator = self.operator;
+        let leader = self.leader;
         self.note(&format!("{} {}", leader.name(), call.shown));
         self.insist(&call.shown, || operator.send(leader, call.method, &call.target, call.body.as_ref()).map(drop))
     }
@@ -122,7 +128,8 @@ impl Director<'_> {
         } else {
             self.act(Act::KeepCopy(self.leader));
         }
-        let (leader, follower) = (self.leader, self.leader.other());
+        let leader = self.leader;
+        let follower = self.leader.other();
         self.change_and_write()?;
         self.draw(Change::Create)?.iter().try_for_each(|step| self.perform(step))?;
         self.act(Act::PutBack(leader));

@@ -178,7 +178,8 @@ impl Plan {
             faults.push(*random.pick(&all));
         }
         random.shuffle(&mut faults);
-        let (south, distance_millis) = (random.percent(15), *random.pick(&[0, 10, 30]));
+        let south = random.percent(15);
+        let distance_millis = *random.pick(&[0, 10, 30]);
         // South would be ahead of an east from the past.
         if !south && random.percent(30) {
             faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::COPIES));

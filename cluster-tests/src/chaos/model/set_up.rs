@@ -10,7 +10,8 @@ const SOUTH_DELAY: &str = "1s";
 
 impl Director<'_> {
     pub(super) fn set_up(&mut self) -> Checked {
-        let (operator, plan) = (self.operator, self.plan);
+        let operator = self.operator;
+        let plan = self.plan;
         for region in Region::STAGED.into_iter().filter(|region| plan.south || *region != Region::South) {
             self.insist("forming the clusters", || operator.is_whole(region))?;
         }

@@ -70,7 +70,8 @@ impl Call {
 
 impl<'a> Steps<'a> {
     pub(super) fn new(plan: &'a Plan) -> Self {
-        let (random, varied) = (Random::scrambled(plan.seed ^ 0x57e9), Varied::new(plan.seed));
+        let random = Random::scrambled(plan.seed ^ 0x57e9);
+        let varied = Varied::new(plan.seed);
         Self { plan, random, varied, number: 0, snapshots: Vec::new(), defined: BTreeMap::new(), drawn: Vec::new() }
     }
 
@@ -317,7 +318,8 @@ impl<'a> Steps<'a> {
     }
 
     fn snapshot(&mut self, now: &Metadata) {
-        let (index, name) = (self.open_index(now), format!("s{}", self.number));
+        let index = self.open_index(now);
+        let name = format!("s{}", self.number);
         let body = json!({"indices": index, "include_global_state": false});
         self.push(Call::with("PUT", &format!("{REPOSITORY}/{name}?wait_for_completion=true"), body));
         self.snapshots.push((name, index));

@@ -16,7 +16,8 @@ const BLOCKS: usize = 8;
 impl Director<'_> {
     /// Sets and lifts a write block at the leader, as a lifecycle policy does.
     pub(super) fn block_writes(&mut self) -> Answer<()> {
-        let (operator, leader) = (self.operator, self.leader);
+        let operator = self.operator;
+        let leader = self.leader;
         self.act(Act::Delay(leader, leader.other(), DISTANCE));
 
         let began = self.shared.clock.now();

@@ -95,7 +95,8 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
     let mut pause = Duration::ZERO;
     for count in 0_u64.. {
         nodes[0].client.pause(pause);
-        let (pace, client) = (shared.history().pace, &random.pick(nodes).client);
+        let pace = shared.history().pace;
+        let client = &random.pick(nodes).client;
         pause = match pace {
             Pace::Finished => break,
             Pace::Full if number >= WRITERS && plan.mode.has_witness() => {

@@ -131,7 +131,8 @@ impl<'a> Director<'a> {
             self.pass(plan.lease() / 3);
             self.shared.history().pace = Pace::Light;
             if !self.has_failover && self.leader != before {
-                let (operator, definition) = (self.operator, self.operator.definition(before));
+                let operator = self.operator;
+                let definition = self.operator.definition(before);
                 self.retry_until_ok("following the new leader", || operator.define(before, &definition))?;
             }
             self.settle()?;
@@ -141,7 +142,10 @@ impl<'a> Director<'a> {
 
     /// Waits until one cluster leads and the other could take its place.
     pub(super) fn settle(&mut self) -> Answer<()> {
-        let (operator, shared, known, has_failover) = (self.operator, self.shared, self.leader, self.has_failover);
+        let operator = self.operator;
+        let shared = self.shared;
+        let known = self.leader;
+        let has_failover = self.has_failover;
         let leader = self.retry_until_ok("settling", || {
             let leads = |region: &Region| !has_failover || shared.probe(*region, operator.client(*region)).is_some();
             let leader = [known, known.other()].into_iter().find(leads).ok_or("nobody leads")?;
@@ -174,7 +178,8 @@ impl<'a> Director<'a> {
 
     /// Checks that the former leader of a pair without a witness stops taking writes, now that it reaches its successor.
     fn check_former_leader(&mut self, former: Region, fault: Fault) -> Answer<()> {
-        let (operator, healed) = (self.operator, self.shared.clock.now());
+        let operator = self.operator;
+        let healed = self.shared.clock.now();
         self.retry_until_ok("starting the former leader", || operator.is_whole(former))?;
         let leads = || operator.addresses[former as usize].iter().any(|node| led_epoch(&node.client).is_some());
         let has_stopped = operator.insist_for(REPLACEMENT_TIMEOUT, || if leads() { Err(()) } else { Ok(()) }).is_ok();
@@ -244,7 +249,9 @@ impl<'a> Director<'a> {
 
     fn judge_documents(&mut self, is_healed: bool) -> Answer<()> {
         let documents = self.shared.history().documents.clone();
-        let (operator, leader, ids) = (self.operator, self.leader, Vec::from_iter(documents.keys()));
+        let operator = self.operator;
+        let leader = self.leader;
+        let ids = Vec::from_iter(documents.keys());
         let found = self.retry_until_ok("reading the documents", || {
             let found = operator.read(leader, &ids)?;
             if is_healed && operator.read(leader.other(), &ids)? != found {

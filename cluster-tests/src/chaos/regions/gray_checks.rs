@@ -126,7 +126,8 @@ impl Director<'_> {
         let lacking = ids.iter().filter(|id| !copied.contains(**id)).count();
         let alone: Vec<Duration> =
             acknowledged.iter().filter(|(_, is_alone, _)| *is_alone).map(|(.., at)| Duration::from_micros(at - began)).collect();
-        let (first, last) = (alone.iter().min(), alone.iter().max());
+        let first = alone.iter().min();
+        let last = alone.iter().max();
         let summary = format!(
             "{fault:?}: the standby lacks {lacking} of {} writes; {} were acknowledged alone, from {first:.1?} to {last:.1?}",
             ids.len(),

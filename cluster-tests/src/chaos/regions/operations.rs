@@ -48,7 +48,8 @@ impl Director<'_> {
 
     /// The leader must take writes again soon, unless the standby had come to acknowledge writes without it.
     pub(super) fn lose_follower_in_switchover(&mut self) -> Answer<()> {
-        let (operator, leader) = (self.operator, self.leader);
+        let operator = self.operator;
+        let leader = self.leader;
         self.reach_step_of_switchover()?;
         self.lose(leader.other());
 
@@ -72,7 +73,8 @@ impl Director<'_> {
 
     /// If the standby takes over, the switchover to it must say so.
     pub(super) fn lose_leader_in_switchover(&mut self) -> Answer<()> {
-        let (operator, follower) = (self.operator, self.leader.other());
+        let operator = self.operator;
+        let follower = self.leader.other();
         let id = self.reach_step_of_switchover()?;
         self.lose(follower.other());
 
@@ -98,7 +100,8 @@ impl Director<'_> {
 
     /// Starts a switchover, and returns its id at a random step.
     fn reach_step_of_switchover(&mut self) -> Answer {
-        let (operator, follower) = (self.operator, self.leader.other());
+        let operator = self.operator;
+        let follower = self.leader.other();
         let start = format!("{GROUP}/_switchover?filter_path=id");
         let id = self.retry_until_ok("starting the switchover", || operator.send(follower, "POST", &start, None))?["id"].clone();
 
@@ -129,7 +132,9 @@ impl Director<'_> {
 
     /// Clones an index at the leader. A clone has no history, so the follower has to copy its files.
     fn reach_step_of_bootstrap(&mut self, clone: &str) -> Answer<()> {
-        let (operator, leader, source) = (self.operator, self.leader, format!("{clone}-source"));
+        let operator = self.operator;
+        let leader = self.leader;
+        let source = format!("{clone}-source");
         let settings = json!({"settings": {"number_of_replicas": u32::from(self.plan.nodes[leader as usize] > 1)}});
         operator.send(leader, "PUT", &format!("/{source}"), Some(&settings))?;
         for id in 0..CLONED_DOCUMENTS {

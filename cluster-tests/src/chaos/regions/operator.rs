@@ -57,7 +57,8 @@ impl<'a> Operator<'a> {
         let client = self.client(Region::East);
         let clock = client.clock();
         loop {
-            let (outcome, spent) = (attempt(), clock.elapsed());
+            let outcome = attempt();
+            let spent = clock.elapsed();
             if outcome.is_ok() || spent >= limit {
                 return outcome;
             }

@@ -58,7 +58,8 @@ pub fn run_on(
     variables: &[(&str, &str)],
     play: impl FnOnce(&mut dyn Stage, Addresses) -> Report,
 ) -> Report {
-    let (sizes, shared) = (layout.nodes, tempfile::tempdir().expect("a temporary folder"));
+    let sizes = layout.nodes;
+    let shared = tempfile::tempdir().expect("a temporary folder");
     let staged: usize = sizes.iter().sum();
     let spare = staged..staged + sizes.into_iter().max().unwrap_or(0);
     let network = Network::create(spare.end)

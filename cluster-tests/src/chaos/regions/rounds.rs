@@ -25,7 +25,10 @@ pub(super) enum Takeover {
 impl Director<'_> {
     /// Injects a fault and waits for the takeover, if the fault can cause one. The fault is still in place afterwards.
     pub(super) fn inject(&mut self, fault: Fault) -> Answer<()> {
-        let (leader, follower, witness, lease) = (self.leader, self.leader.other(), Region::Witness, self.plan.lease());
+        let leader = self.leader;
+        let follower = self.leader.other();
+        let witness = Region::Witness;
+        let lease = self.plan.lease();
         // A leader that continues alone removes the follower from the heirs, so no cluster takes over.
         let usually = if self.plan.mode == Mode::Alone { Takeover::Possible } else { Takeover::Required };
         let takeover = match fault {
@@ -181,7 +184,8 @@ impl Director<'_> {
 
     /// Both candidates lose power, and the follower comes back.
     fn lose_both(&mut self, takeover: Takeover) -> Takeover {
-        let (leader, follower) = (self.leader, self.leader.other());
+        let leader = self.leader;
+        let follower = self.leader.other();
         self.act(Act::Kill(follower));
         self.pass_up_to(Duration::from_millis(60));
         self.act(Act::Kill(leader));
@@ -215,7 +219,9 @@ impl Director<'_> {
 
     /// The isolated node does not learn that failover is enabled, and still holds an earlier node lease.
     fn switch_on_while_cut_off(&mut self) -> Answer<Takeover> {
-        let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
+        let operator = self.operator;
+        let leader = self.leader;
+        let follower = self.leader.other();
         let primary = operator.primary(leader)?;
         self.act(Act::Isolate(leader, primary));
         let definition = operator.definition_with_failover(follower);
@@ -233,7 +239,8 @@ impl Director<'_> {
             self.record_forecasts(self.leader.other());
             return self.promote();
         }
-        let (shared, follower) = (self.shared, self.leader.other());
+        let shared = self.shared;
+        let follower = self.leader.other();
         // The follower's probe thread has recorded the claim.
         let newest = || shared.history().claims.iter().max_by_key(|claim| claim.epoch).map(|claim| claim.cluster);
         let leads = || if newest() == Some(follower.name()) { Ok(()) } else { Err(format!("{} does not lead", follower.name())) };
@@ -246,7 +253,9 @@ impl Director<'_> {
     }
 
     fn promote(&mut self) -> Answer<()> {
-        let (operator, shared, follower) = (self.operator, self.shared, self.leader.other());
+        let operator = self.operator;
+        let shared = self.shared;
+        let follower = self.leader.other();
         // A failed request may still have promoted the follower.
         let leads = || shared.probe(follower, operator.client(follower)).is_some();
         self.retry_until_ok("the promotion", || operator.promote(follower).or_else(|error| if leads() { Ok(()) } else { Err(error) }))?;

@@ -99,7 +99,8 @@ impl Shared {
 
     /// Returns the operations of a bulk with unique values, and the expected result of each.
     pub fn operations(&self, random: &mut Random) -> (String, Vec<(String, Option<u64>)>) {
-        let (mut lines, mut wanted) = (String::new(), Vec::new());
+        let mut lines = String::new();
+        let mut wanted = Vec::new();
         for _ in 0..=random.below(BULK_MAX) {
             let id = format!("k{:03}", random.below(KEYS));
             let value = self.counter.fetch_add(1, Ordering::Relaxed);
@@ -143,7 +144,8 @@ impl Clients {
         });
         let mut threads = Vec::new();
         for number in 0..writers {
-            let (shared, mut random) = (Arc::clone(&shared), Random::new(seed.wrapping_add(number as u64 + 1)));
+            let shared = Arc::clone(&shared);
+            let mut random = Random::new(seed.wrapping_add(number as u64 + 1));
             threads.push(std::thread::spawn(move || {
                 while !shared.stop.load(Ordering::Relaxed) {
                     {
@@ -220,7 +222,8 @@ pub fn bulk(client: &Client, index: &str, lines: String, wanted: Vec<(String, Op
 
 /// Searches one of a node's copies. The list of its copies is refreshed periodically.
 fn watch(shared: &Shared, number: usize, turn: usize, held: &mut Vec<u32>) {
-    let (life, places) = (shared.life.load(Ordering::Relaxed), locked(&shared.places).clone());
+    let life = shared.life.load(Ordering::Relaxed);
+    let places = locked(&shared.places).clone();
     let Some((name, client)) = places.follower.get(number) else { return };
     let client = client.clone().with_silence_limit(PATIENCE);
     if held.is_empty() || turn.is_multiple_of(LOOKS_OF_A_PLACE) {

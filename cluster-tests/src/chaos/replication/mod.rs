@@ -128,7 +128,8 @@ pub fn run(program: &str, options: &Options) -> Report {
         generation: 0,
         report: Report::new(options),
     };
-    let (began, mut bag) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut bag = Vec::new();
     let begun = run.begin_index().and_then(|()| run.pair.follow(&run.index, CHANGE_LIMIT)).and_then(|()| run.settle(Instant::now()));
     run.report.object(None, begun.unwrap_or_else(|error| vec![Violation::new(Kind::Stuck, error.to_string())]));
     while run.report.violations.is_empty() {
@@ -399,7 +400,9 @@ impl Run {
         let level = healed.elapsed();
         shared.at_rest.store(true, Ordering::Relaxed);
         if violations.is_empty() {
-            let (pair, index, histories) = (&self.pair, &self.index, &self.scribe.histories);
+            let pair = &self.pair;
+            let index = &self.index;
+            let histories = &self.scribe.histories;
             for side in [Side::Leader, Side::Follower] {
                 violations.extend(survey::settled(UPKEEP_LIMIT, || survey::copies(pair, side, &shards, histories)));
             }

@@ -162,7 +162,8 @@ pub fn level(pair: &Pair, index: &str, shards: &[Shard]) -> io::Result<Vec<Viola
 /// # Errors
 /// A request fails.
 pub fn upkeep(pair: &Pair, index: &str, follows: bool) -> io::Result<Vec<Violation>> {
-    let (leader, follower) = (figures(pair, Side::Leader, index)?, figures(pair, Side::Follower, index)?);
+    let leader = figures(pair, Side::Leader, index)?;
+    let follower = figures(pair, Side::Follower, index)?;
     let mut violations = Vec::new();
     for (number, copies) in &leader {
         let keepers: Vec<RetainedHistory> = copies.iter().map(|copy| copy.keeper.clone()).collect();
@@ -188,7 +189,8 @@ pub fn upkeep(pair: &Pair, index: &str, follows: bool) -> io::Result<Vec<Violati
 /// A request fails.
 pub fn mappings(pair: &Pair, index: &str) -> io::Result<Vec<Violation>> {
     let [one, other] = [Side::Leader, Side::Follower].map(|side| ask(pair, side, &format!("/{index}/_mapping")));
-    let (one, other) = (one?, other?);
+    let one = one?;
+    let other = other?;
     let detail = || format!("the leader has {one}, the follower {other}");
     Ok(if one == other { Vec::new() } else { vec![Violation::new(Kind::Diverged, detail())] })
 }

@@ -81,7 +81,8 @@ pub(super) fn measure(stage: &mut impl Stage, members: &[usize]) -> io::Result<C
 fn samples(stage: &mut impl Stage, members: &[usize], change: Option<Change>) -> io::Result<Vec<(u64, Cost)>> {
     let mut samples = Vec::new();
     for turn in 0..TURNS {
-        let (before, began) = (counters(stage), stage.elapsed());
+        let before = counters(stage);
+        let began = stage.elapsed();
         stage.ask(members, move |nodes| {
             change.map_or(Ok(()), |change| change.make(nodes, turn))?;
             nodes[0].1.pause(AFTERMATH);
@@ -117,7 +118,8 @@ pub(super) fn compare(small: &[Cost], large: &[Cost], nodes: usize) -> Vec<Strin
     let mut problems = Vec::new();
     for ((change, small), large) in Change::ALL.into_iter().zip(small).zip(large) {
         for (figure, name) in FIGURES.into_iter().enumerate() {
-            let (small, large) = (small[figure], large[figure]);
+            let small = small[figure];
+            let large = large[figure];
             let line = format!("{change:?}: {small} {name} with few shards, {large} with all");
             eprintln!("          {line}");
             if figure < JUDGED && small.max(large) == 0 {

@@ -125,7 +125,8 @@ impl<'a, S: Stage> Director<'a, S> {
 
     /// Takes away the zone of the cluster manager, writes to every index, and brings the zone back.
     fn lose_a_zone(&mut self, loss: Loss) -> io::Result<()> {
-        let (zones, limit) = (self.size.zones, step_limit(self.size));
+        let zones = self.size.zones;
+        let limit = step_limit(self.size);
         let mut zone = self.ask(topology::manager)? % zones;
         if let Some(crowded) = self.ask(move |nodes| topology::zone_that_holds_the_quorum(nodes, zones))? {
             self.problem(format!("the cluster would not survive the loss of zone {crowded}, which has most of the voters"));
@@ -202,7 +203,8 @@ impl<'a, S: Stage> Director<'a, S> {
     /// Writes to every filler index.
     fn write(&mut self) -> io::Result<()> {
         self.rounds += 1;
-        let (fillers, round) = (self.size.fillers(), self.rounds);
+        let fillers = self.size.fillers();
+        let round = self.rounds;
         for (index, documents) in self.ask(move |nodes| documents::write(nodes, fillers, round))? {
             self.acknowledged.entry(index).or_default().extend(documents);
         }

@@ -8,7 +8,8 @@ fn at(seq_no: i64, primary_term: i64, version: i64) -> Written {
 }
 
 fn write(value: impl Into<Option<u64>>, sent: Micros, answered: Micros, outcome: Outcome) -> Write {
-    let (value, span) = (value.into(), Span::new(sent, answered));
+    let value = value.into();
+    let span = Span::new(sent, answered);
     Write { key: "a".into(), value, condition: Condition::None, span, outcome, told: String::new() }
 }
 

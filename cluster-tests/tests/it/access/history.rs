@@ -13,7 +13,8 @@ use tonic::{Code, Request};
 
 #[tokio::test]
 async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() {
-    let (leader, follower) = (TestNode::start_secured(NODE, "asked", &[]), TestNode::start_secured(NODE, "asking", &[]));
+    let leader = TestNode::start_secured(NODE, "asked", &[]);
+    let follower = TestNode::start_secured(NODE, "asking", &[]);
     pair(&leader, &follower);
     let [open, closed] = ["open", "closed"].map(|index| {
         leader.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));

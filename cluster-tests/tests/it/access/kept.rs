@@ -14,7 +14,8 @@ fn exists(node: &TestNode, target: &str) -> bool {
 
 #[test]
 fn ci_a_rule_replicates_data_stream_resources_and_a_promotion_lists_missing_ones() {
-    let (leader, follower) = (TestNode::start(NODE, "kept-leader"), TestNode::start(NODE, "kept-follower"));
+    let leader = TestNode::start(NODE, "kept-leader");
+    let follower = TestNode::start(NODE, "kept-follower");
     let script = json!({"script": {"lang": "painless", "source": "ctx.passes = (ctx.passes ?: 0) + 1"}});
     leader.must(200, "PUT", "/_scripts/count", Some(&script));
     leader.must(200, "PUT", "/_ingest/pipeline/inner", Some(&json!({"processors": [{"script": {"id": "count"}}]})));

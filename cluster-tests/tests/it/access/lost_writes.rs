@@ -18,7 +18,8 @@ fn ci_lost_writes_need_the_permissions_on_their_index_without_restrictions() {
         put(&node, &format!("roles/{name}"), &json!({"index_permissions": [permission]}));
         user(&node, name, &[name])
     };
-    let (reader, limited) = (role("reader", &["read"], &[]), role("limited", &["indices_all"], &["shown"]));
+    let reader = role("reader", &["read"], &[]);
+    let limited = role("limited", &["indices_all"], &["shown"]);
     let listing = reader.json("GET", LOST, None).unwrap().1;
     assert_eq!((&listing["indices"][0]["index"], listing["indices"].as_array().unwrap().len()), (&json!("o"), 1), "{listing}");
     let page = reader.json("GET", &format!("{LOST}/o"), None).unwrap().1;

@@ -82,7 +82,8 @@ fn ci_no_route_admits_or_leaks_to_an_unauthorized_caller() {
     node.must(201, "PUT", &format!("/{THERE}/_doc/x?refresh=true"), Some(&json!({THERE: THERE})));
     let own = json!([{"index_patterns": ["own*"], "allowed_actions": ["indices_all"]}]);
     put(&node, "roles/low", &json!({"cluster_permissions": ["cluster_monitor"], "index_permissions": own}));
-    let (without_roles, low) = (user(&node, "without-roles", &[]), user(&node, "low", &["low"]));
+    let without_roles = user(&node, "without-roles", &[]);
+    let low = user(&node, "low", &["low"]);
     let elsewhere = Authority::generate().unwrap().issue_client("kirk", LIMIT).unwrap();
     let foreign = node.anonymous().with_certificate(&elsewhere);
     let connection = Arc::new(KeptOpen::to(&node));
@@ -125,6 +126,7 @@ fn compare(rows: &BTreeSet<String>) {
         return std::fs::write(file, rows.iter().fold(String::new(), |text, row| text + row + "\n")).unwrap();
     }
     let known: BTreeSet<String> = include_str!("matrix.txt").lines().map(str::to_owned).collect();
-    let (new, gone): (Vec<_>, Vec<_>) = (rows.difference(&known).collect(), known.difference(rows).collect());
+    let new: Vec<_> = rows.difference(&known).collect();
+    let gone: Vec<_> = known.difference(rows).collect();
     assert!(new.is_empty() && gone.is_empty(), "check these rows, then put them into matrix.txt: {new:#?}\nand remove: {gone:#?}");
 }

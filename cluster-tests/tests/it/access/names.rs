@@ -24,7 +24,8 @@ fn ci_every_alias_and_data_stream_that_a_request_creates_is_checked() {
         json!({"indices": index, "rename_pattern": ".+", "rename_replacement": name,
             "rename_alias_pattern": "a-write", "rename_alias_replacement": alias})
     };
-    let (restoring, lacks) = ("POST /_snapshot/r/s/_restore", "indices:admin/aliases");
+    let restoring = "POST /_snapshot/r/s/_restore";
+    let lacks = "indices:admin/aliases";
     refused(&ann, restoring, Some(restore("a-1", "a-2", "b-write")), lacks);
     refused(&ann, restoring, Some(restore("b-1", "a-2", "a-other")), lacks);
     let backing = json!({"indices": ".ds-b-logs-000001", "rename_pattern": "000001", "rename_replacement": "000009"});

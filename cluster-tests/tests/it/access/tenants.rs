@@ -192,7 +192,8 @@ fn ci_dashboards_finds_the_tenants_of_a_user_and_their_indices() {
     let data = json!([{"index_patterns": ["logs"], "dls": "", "fls": [], "masked_fields": [], "allowed_actions": ["read"]}]);
     let reads = json!([{"tenant_patterns": ["sal*"], "allowed_actions": ["kibana_all_read"]}]);
     put(&node, "roles/viewer", &json!({"cluster_permissions": [], "index_permissions": data, "tenant_permissions": reads}));
-    let (bob, viewer) = (user(&node, "bob", &["kibana_user", "sales"]), user(&node, "viewer", &["kibana_user", "viewer"]));
+    let bob = user(&node, "bob", &["kibana_user", "sales"]);
+    let viewer = user(&node, "viewer", &["kibana_user", "viewer"]);
     let server = user(&node, "kibanaserver", &["kibana_server"]);
     let info = |client: &Client, what: &str| client.must(200, "GET", &format!("/_plugins/_security/{what}"), None);
     assert_eq!(info(&viewer, "authinfo")["tenants"], json!({"global_tenant": true, "sales": false, "viewer": true}));

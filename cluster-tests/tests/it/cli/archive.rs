@@ -32,7 +32,8 @@ fn last_check(node: &TestNode) -> Value {
 #[test]
 fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, key) = (with_vault(secured(folder.path(), "archived")), folder.path().join("the.key"));
+    let node = with_vault(secured(folder.path(), "archived"));
+    let key = folder.path().join("the.key");
     let start = format!("archive start vault --interval 200ms --key-file {}", key.display());
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
     node.must(201, "PUT", "/_plugins/_security/api/internalusers/ann", Some(&json!({"password": "blue-Tulip-47-river"})));
@@ -106,7 +107,8 @@ fn ci_a_check_names_a_damaged_or_missing_object_until_the_advice_is_followed() {
     at(&node, "archive check --indices absent").ends_with(1).says(&["absent"]);
 
     let pack = files(folder.path(), "/packs/").remove(0);
-    let (name, mut bytes) = (pack.file_name().unwrap().to_str().unwrap(), std::fs::read(&pack).unwrap());
+    let name = pack.file_name().unwrap().to_str().unwrap();
+    let mut bytes = std::fs::read(&pack).unwrap();
     *bytes.last_mut().unwrap() ^= 1;
     std::fs::write(&pack, bytes).unwrap();
     at(&node, "archive check").ends_with(3).says(&[name]);

@@ -54,10 +54,13 @@ fn count(cluster: &Client) -> u64 {
 
 #[test]
 fn ci_the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
-    let (place, port) = (Place(tempfile::tempdir().unwrap()), free_block());
+    let place = Place(tempfile::tempdir().unwrap());
+    let port = free_block();
     let state = place.demo(&format!("--background --json --orders 100 --port {port}")).ends_with(0).json();
-    let (west_url, pids) = (state["clusters"][1]["url"].as_str().unwrap(), node_pids(&state));
-    let (west, control) = (client(&state["clusters"][1]["url"]), client(&state["control"]));
+    let west_url = state["clusters"][1]["url"].as_str().unwrap();
+    let pids = node_pids(&state);
+    let west = client(&state["clusters"][1]["url"]);
+    let control = client(&state["control"]);
     assert_eq!(state["console"], format!("{west_url}/_console"));
     assert_eq!(pids.iter().filter(|pid| is_running(pid)).count(), 6);
     eventually(LIMIT, "the trickle arrives in west", || count(&west) > 100);
@@ -90,7 +93,8 @@ fn ci_the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
 fn ci_in_the_protected_demo_west_takes_over_by_itself() {
     let place = Place(tempfile::tempdir().unwrap());
     let state = place.demo(&format!("--protected --background --json --orders 100 --port {}", free_block())).ends_with(0).json();
-    let (west, control) = (client(&state["clusters"][1]["url"]), client(&state["control"]));
+    let west = client(&state["clusters"][1]["url"]);
+    let control = client(&state["control"]);
     assert_eq!(client(&state["witness"]["url"]).must(200, "GET", "/", None)["cluster_name"], "witness");
     assert_eq!(west.must(200, "GET", "/_plugins/_archive", None)["state"], "standby");
     assert!(!west.must(200, "GET", "/_nodes/settings?flat_settings=true", None).to_string().contains("console.clusters"));
@@ -103,7 +107,8 @@ fn ci_in_the_protected_demo_west_takes_over_by_itself() {
 
 #[test]
 fn the_demo_refuses_ports_and_folders_that_are_in_use() {
-    let (place, taken) = (Place(tempfile::tempdir().unwrap()), TcpListener::bind("127.0.0.1:0").unwrap());
+    let place = Place(tempfile::tempdir().unwrap());
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
     place.demo(&format!("--background --port {}", port - 6)).ends_with(1).says(&[&format!("cannot listen on 127.0.0.1:{port}")]);
     place.demo("-E network.host=0.0.0.0").ends_with(1).says(&["[network.host] cannot be set"]);

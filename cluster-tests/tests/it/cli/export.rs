@@ -14,7 +14,8 @@ fn documents(node: &TestNode, index: &str) -> Vec<[Value; 3]> {
 
 #[test]
 fn an_export_loads_to_the_same_documents_ids_routing_and_mapping() {
-    let (node, folder) = (TestNode::start(NODE, "export"), tempfile::tempdir().unwrap());
+    let node = TestNode::start(NODE, "export");
+    let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.ndjson.gz").display().to_string();
     let settings = json!({"number_of_shards": 3, "analysis": {"analyzer": {"own": {"tokenizer": "whitespace"}}}});
     let properties = json!({"day": {"type": "keyword"}, "text": {"type": "text", "analyzer": "own"}, "place": {"type": "geo_point"}});

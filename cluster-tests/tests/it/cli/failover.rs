@@ -12,7 +12,8 @@ fn write(node: &TestNode, status: u16, id: &str) {
 
 #[test]
 fn the_runbook_is_carried_out_by_commands() {
-    let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
+    let east = TestNode::start_secured(NODE, "east", &[]);
+    let west = TestNode::start_secured(NODE, "west", &[]);
     let code = at(&east, "remote invite --json").ends_with(0).json();
     at(&west, &format!("remote add east {} --code {}", east.seed(), code["code"].as_str().unwrap())).ends_with(0);
     at(&west, "remote test").ends_with(0).says(&["east answers in"]);
@@ -64,7 +65,8 @@ fn the_runbook_is_carried_out_by_commands() {
 
 #[test]
 fn an_interrupted_switch_is_cancelled_and_a_failback_reports_its_delta_resyncs() {
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     at(&west, &format!("remote add east {}", east.seed())).ends_with(0);
     at(&east, &format!("remote add west {}", west.seed())).ends_with(0);
     east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));

@@ -7,7 +7,8 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
 fn ci_a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     for index in ["shop-a", "shop-b"] {
         east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
     }
@@ -33,7 +34,8 @@ fn ci_a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
 
 #[test]
 fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     east.must(201, "PUT", "/shop-a/_doc/1", Some(&json!({})));
     for stray in ["shop-old", "shop-older"] {
         west.must(201, "PUT", &format!("/{stray}/_doc/1"), Some(&json!({})));
@@ -69,7 +71,8 @@ fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
 #[test]
 fn ci_what_was_promoted_with_all_fails_back_with_all_and_a_group_stays_a_group() {
     const GROUPS: &str = "/_plugins/_replication/_group";
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     at(&west, &format!("remote add east {}", east.seed())).ends_with(0);
     at(&east, &format!("remote add west {}", west.seed())).ends_with(0);
     for index in ["shop-a", "logs"] {

@@ -11,7 +11,8 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
 fn ci_files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
-    let (node, folder) = (TestNode::start(NODE, "load"), tempfile::tempdir().unwrap());
+    let node = TestNode::start(NODE, "load");
+    let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
     let rows: String = (0..50).map(|n| format!("{n};{n},5;01/02/2024;10.0.0.{n}\r\n")).collect();
     let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
@@ -117,7 +118,8 @@ fn a_field_that_a_dynamic_template_makes_a_number_is_read_like_a_mapped_one() {
 
 #[test]
 fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
-    let (node, folder) = (TestNode::start(NODE, "repeat"), tempfile::tempdir().unwrap());
+    let node = TestNode::start(NODE, "repeat");
+    let folder = tempfile::tempdir().unwrap();
     let here = |words: &str| run(command(words).env("TANDEM_URL", node.url()).current_dir(folder.path()));
     let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
     let count = |index: &str| node.must(200, "GET", &format!("/{index}/_count"), None)["count"].clone();

@@ -31,7 +31,8 @@ fn set_clusters(node: &TestNode, status: u16, urls: &Value) {
 #[test]
 fn a_secured_node_serves_only_the_pages_without_authentication() {
     let node = TestNode::start_secured(NODE, "console-secured", &[]);
-    let (nobody, admin) = (node.anonymous(), node.client());
+    let nobody = node.anonymous();
+    let admin = node.client();
     let page = send(&nobody, "GET", "/_console/", &[]);
     assert_eq!((page.status, page.header("content-type")), (200, Some("text/html; charset=UTF-8")));
     let policy = page.header("content-security-policy").unwrap();
@@ -41,7 +42,8 @@ fn a_secured_node_serves_only_the_pages_without_authentication() {
     let files: Vec<&str> = html.split('"').filter(|part| part.starts_with("/_console/")).collect();
     assert_eq!(files.len(), 3, "{html}");
     for file in files {
-        let (plain, packed) = (send(&nobody, "GET", file, &[]), send(&nobody, "GET", file, &[("Accept-Encoding", "gzip")]));
+        let plain = send(&nobody, "GET", file, &[]);
+        let packed = send(&nobody, "GET", file, &[("Accept-Encoding", "gzip")]);
         assert_eq!((plain.status, plain.header("content-encoding")), (200, None), "{file}");
         assert!(!plain.body.is_empty() && plain.body == packed.body, "{file}");
         assert!(plain.header("cache-control").unwrap().contains("immutable"));
@@ -85,7 +87,8 @@ fn a_secured_node_serves_only_the_pages_without_authentication() {
 fn the_cors_settings_let_their_origins_in_and_keep_others_out() {
     let settings = ["http.cors.enabled=true", "http.cors.allow-origin=/https://app[0-9][.]example/", "http.cors.allow-credentials=true"];
     let node = TestNode::start_with(NODE, "console-cors", &settings);
-    let (client, app) = (node.client(), "https://app1.example");
+    let client = node.client();
+    let app = "https://app1.example";
     let asked = preflight(&client, app);
     assert_eq!((asked.status, asked.header(ALLOW_ORIGIN), asked.header("access-control-max-age")), (200, Some(app), Some("1728000")));
     assert_eq!(asked.header("access-control-allow-methods"), Some("OPTIONS,HEAD,GET,POST,PUT,DELETE"));

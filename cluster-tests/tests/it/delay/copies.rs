@@ -8,7 +8,8 @@ use tandem_cluster_tests::process::{assert_same, eventually, eventually_seen};
 fn ci_new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncated() {
     let mut regions = Regions::start("1h", 3, "");
     write(&regions.east, "shop-orders", 0..200, "good");
-    let (moment, before) = (regions.moment_with(200), regions.east.documents("shop-orders"));
+    let moment = regions.moment_with(200);
+    let before = regions.east.documents("shop-orders");
     write(&regions.east, "shop-orders", 100..300, "wrong");
     regions.wait_until_held("held_operations", &json!(400));
     // Without a leader, moments do not age, so the chosen one is not pruned however long the test takes.

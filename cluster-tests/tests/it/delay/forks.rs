@@ -188,7 +188,9 @@ fn nightly_after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader
 
 #[test]
 fn ci_a_delayed_follower_that_has_applied_what_its_leader_gives_up_resyncs_by_itself_and_says_so() {
-    let (east, west, south) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"), TestCluster::start(NODE, "south", 1));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
+    let south = TestCluster::start(NODE, "south", 1);
     let follow_group = |here: &TestNode, leader: &TestNode| {
         connect(here, leader, "other");
         here.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "other", "pattern": "shop-*"})));

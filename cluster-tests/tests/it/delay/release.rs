@@ -8,7 +8,8 @@ use tandem_cluster_tests::process::{assert_same, eventually};
 #[test]
 fn ci_documents_metadata_and_a_deletion_are_released_after_the_delay() {
     let regions = Regions::start("1s", 1, "");
-    let (east, west) = (&regions.east, regions.west());
+    let east = &regions.east;
+    let west = regions.west();
     let began = Instant::now();
     write(east, "shop-users", 0..5, "age");
     east.must(200, "PUT", "/shop-users/_alias/users", None);

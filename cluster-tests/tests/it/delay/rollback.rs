@@ -12,7 +12,8 @@ pub(super) fn undo_through_crashes(bug: &str) {
     write(&regions.east, "shop-orders", 0..20, "good");
     regions.east.must(200, "PUT", "/shop-orders/_alias/orders", None);
     write(&regions.east, "shop-users", 0..5, "good");
-    let (moment, before) = (regions.moment_with(25), regions.east.documents("shop-orders"));
+    let moment = regions.moment_with(25);
+    let before = regions.east.documents("shop-orders");
 
     write(&regions.east, "shop-orders", 10..30, "wrong");
     regions.east.must(200, "DELETE", "/shop-orders/_doc/0", None);
@@ -68,7 +69,8 @@ fn a_mistake_is_held_through_a_crash_and_undone_by_a_promotion_that_crashes_too(
 #[test]
 fn ci_a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_following() {
     let regions = Regions::start("1h", 1, "");
-    let (east, west) = (&regions.east, regions.west());
+    let east = &regions.east;
+    let west = regions.west();
     write(east, "shop-orders", 0..20, "good");
     regions.moment_with(20);
     let before = east.documents("shop-orders");
@@ -97,7 +99,8 @@ fn ci_a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_follo
 #[test]
 fn ci_the_group_follows_an_index_again_whose_mistake_was_undone_from_its_promoted_follower() {
     let regions = Regions::start("1h", 1, "");
-    let (east, west) = (&regions.east, regions.west());
+    let east = &regions.east;
+    let west = regions.west();
     write(east, "shop-users", 0..20, "good");
     let moment = regions.moment_with(20);
     east.must(200, "POST", "/shop-users/_refresh", None);

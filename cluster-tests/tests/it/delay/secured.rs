@@ -7,7 +7,8 @@ use tandem_cluster_tests::process::{TestNode, eventually, pair};
 
 #[test]
 fn ci_an_index_with_a_provisional_name_is_followed_under_a_role_for_its_real_name() {
-    let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
+    let east = TestNode::start_secured(NODE, "east", &[]);
+    let west = TestNode::start_secured(NODE, "west", &[]);
     pair(&east, &west);
     let actions = ["indices:admin/plugins/replication/index/*", "indices:data/write/plugins/replication/changes"];
     let role = json!({"index_permissions": [{"index_patterns": ["shop-*"], "allowed_actions": actions}]});

@@ -52,7 +52,8 @@ fn newest_moment(follower: &TestNode) -> Value {
 /// Deletes `shop-orders` three times, and brings it back each time. `rejoin` makes the follower's copy a member again.
 fn delete_and_bring_back(rejoin: fn(&TestNode)) {
     let regions = Regions::start("1h", 1, "");
-    let (east, west) = (&regions.east, regions.west());
+    let east = &regions.east;
+    let west = regions.west();
     connect(east, west, "west");
     for round in 0..3 {
         write(east, "shop-orders", round * 10..round * 10 + 10, "price");

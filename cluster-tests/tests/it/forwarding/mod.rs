@@ -51,7 +51,8 @@ fn connect(follower: &TestNode, leader: &TestNode) {
 
 /// Starts east with the orders index, and west, which follows it and forwards writes.
 fn east_and_west(more: &Value) -> (TestNode, TestNode) {
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     create_orders(&east);
     connect(&west, &east);
     follow_group(&west, more);

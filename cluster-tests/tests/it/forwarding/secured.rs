@@ -17,7 +17,8 @@ fn create_role(node: &TestNode, name: &str, actions: &[&str]) {
 
 #[test]
 fn ci_both_the_user_and_the_connection_need_the_permission() {
-    let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
+    let east = TestNode::start_secured(NODE, "east", &[]);
+    let west = TestNode::start_secured(NODE, "west", &[]);
     pair(&east, &west);
     create_orders(&east);
     east.must(201, "PUT", "/shop-orders/_doc/0", Some(&json!({"n": 0})));

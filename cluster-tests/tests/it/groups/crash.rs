@@ -22,7 +22,8 @@ fn followers_after_a_crash(members: usize, planted_bug: &str) -> usize {
     assert_eq!(followers(&west), members);
     east.kill();
 
-    let (client, began) = (west.client(), Instant::now());
+    let client = west.client();
+    let began = Instant::now();
     let promoting = std::thread::spawn(move || drop(client.json("POST", &format!("{GROUP}/_promote?drain_timeout=0s"), None)));
     while followers(&west) == members {
         assert!(began.elapsed() < LIMIT, "no index is promoted");

@@ -14,8 +14,8 @@ fn is_full() -> bool {
 /// Writes to `shop-a` and then to `shop-b`, which are on different nodes, until `wanted` moments have been taken. Returns the sequence
 /// numbers of the moments that contain a write but lack an earlier one.
 fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> Vec<(i64, i64)> {
-    let (east, west) =
-        (TestCluster::start_as(NODE, name, 2, &Plan { variables, ..Plan::default() }), TestNode::start(NODE, &format!("{name}-west")));
+    let east = TestCluster::start_as(NODE, name, 2, &Plan { variables, ..Plan::default() });
+    let west = TestNode::start(NODE, &format!("{name}-west"));
     for (index, node) in ["shop-a", "shop-b"].into_iter().zip(&east.nodes) {
         let settings = json!({"number_of_replicas": 0, "routing.allocation.require._name": node.name()});
         east.any().must(200, "PUT", &format!("/{index}"), Some(&varied(index, json!({"settings": settings}))));
@@ -37,7 +37,8 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
     };
     let client = east.any().client();
     while places().len() < wanted {
-        let (before, began) = (places().len(), Instant::now());
+        let before = places().len();
+        let began = Instant::now();
         while began.elapsed() < BURST {
             client.must(201, "POST", "/shop-a/_doc", Some(&json!({})));
             client.must(201, "POST", "/shop-b/_doc", Some(&json!({})));

@@ -18,7 +18,8 @@ fn simulated(node: &TestNode, file: &[u8]) -> Value {
 
 #[test]
 fn ci_each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
-    let (node, folder) = (TestNode::start(NODE, "attachment"), tempfile::tempdir().unwrap());
+    let node = TestNode::start(NODE, "attachment");
+    let folder = tempfile::tempdir().unwrap();
     let unpacked = Command::new("tar").arg("xzf").arg(crate_path("data/attachments.tar.gz")).arg("-C").arg(folder.path()).status();
     assert!(unpacked.unwrap().success());
     for (name, content_type) in [

@@ -64,7 +64,8 @@ fn nightly_an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dict
     cluster.nodes[0].set_variable(VARIABLE, DICTIONARIES.to_str().unwrap());
     cluster.nodes[0].restart();
     cluster.wait_for_nodes(2);
-    let (has, lacks) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let has = &cluster.nodes[0];
+    let lacks = &cluster.nodes[1];
     assert!(plugins(has).contains("analysis-kuromoji") && !plugins(lacks).contains("analysis-kuromoji"));
 
     let mapping = json!({"properties": {"text": {"type": "text", "analyzer": "kuromoji"}}});
@@ -116,12 +117,15 @@ fn nightly_an_index_that_began_with_jieba_keeps_its_tokens_and_the_cluster_state
 #[test]
 fn updateable_synonyms_change_on_every_copy_and_on_a_follower_when_they_are_refreshed() {
     let folder = tempfile::tempdir().unwrap();
-    let (config, synonyms) = (folder.path().join("opensearch.yml"), folder.path().join("same.txt"));
+    let config = folder.path().join("opensearch.yml");
+    let synonyms = folder.path().join("same.txt");
     std::fs::write(&config, "").unwrap();
     std::fs::write(&synonyms, "sofa => couch").unwrap();
     let plan = Plan { variables: &[("TANDEM_CONFIG", config.to_str().unwrap())], ..Plan::default() };
     let cluster = TestCluster::start_as(NODE, "updateable", 2, &plan);
-    let (leader, replica, follower) = (&cluster.nodes[0], &cluster.nodes[1], &node_with("updateable-follower", "TANDEM_CONFIG", &config));
+    let leader = &cluster.nodes[0];
+    let replica = &cluster.nodes[1];
+    let follower = &node_with("updateable-follower", "TANDEM_CONFIG", &config);
     let analysis = json!({
         "filter": {"same": {"type": "synonym_graph", "synonyms_path": "same.txt", "updateable": true}},
         "analyzer": {"asking": {"tokenizer": "standard", "filter": ["lowercase", "same"]}},

@@ -51,7 +51,8 @@ fn assert_promoted_with_a_warning(node: &TestNode) {
 
 /// Requires that nobody is elected within two leases. An election that does not happen shows in no other way.
 fn assert_not_elected(node: &TestNode, witness: &TestNode) {
-    let (epoch, began) = (vote_of(witness)["epoch"].take(), std::time::Instant::now());
+    let epoch = vote_of(witness)["epoch"].take();
+    let began = std::time::Instant::now();
     eventually(LIMIT, "two leases pass", || {
         assert!(!leads(node), "{}", failover(node));
         assert_eq!(vote_of(witness)["epoch"], epoch);

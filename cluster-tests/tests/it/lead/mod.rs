@@ -99,7 +99,8 @@ fn a_leader_without_a_quorum_stops_until_an_operator_decides() {
 fn an_observed_group_gets_another_witness_and_is_promoted_without_votes_only_on_request() {
     let mut regions = Regions::start();
     regions.put_group(true, json!({"mode": "observe", "lease": LONG_LEASE}));
-    let (second, [east, west]) = (start_witness("second"), &mut regions.sides);
+    let second = start_witness("second");
+    let [east, west] = &mut regions.sides;
     let wish = |witnesses: &[&str], lease: &str| json!({"witnesses": witnesses, "lease": lease});
     for refused in [wish(&[], LONG_LEASE), wish(&["east"], LONG_LEASE), wish(&["w"], "6s"), wish(&["w"], "6m")] {
         west.must(400, "PUT", FAILOVER, Some(&refused));

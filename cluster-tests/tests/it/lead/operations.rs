@@ -149,7 +149,8 @@ fn nightly_a_switch_that_cannot_finish_leaves_no_fence_and_one_that_can_survives
     put_plain_group(&regions, &json!({}));
     // The follower never learns where the writes have stopped.
     link.filter(|sent| !sent.contains(r#"{"Stopped":"#));
-    let ([east, west], switchover) = (&mut regions.sides, format!("{GROUP}/_switchover"));
+    let [east, west] = &mut regions.sides;
+    let switchover = format!("{GROUP}/_switchover");
     let begin = |west: &TestNode, drain_timeout: &str| west.must(200, "POST", &switchover, Some(&json!({"drain_timeout": drain_timeout})));
 
     let operation = begin(west, "5m");
@@ -209,7 +210,9 @@ fn ci_a_leader_that_is_rebuilt_from_empty_disks_is_replaced_and_rejoins_as_an_he
     write_eventually(&regions.sides[lost], 1);
     // The empty cluster answers at the old address before the lease has expired.
     rebuild(&mut regions, lost);
-    let (rebuilt, survivor, alias) = (&regions.sides[lost], &regions.sides[1 - lost], ["west", "east"][lost]);
+    let rebuilt = &regions.sides[lost];
+    let survivor = &regions.sides[1 - lost];
+    let alias = ["west", "east"][lost];
     write_eventually(survivor, 2);
     let group = json!({"leader_alias": alias, "pattern": "shop-*", "synchronous": true});
     refused(rebuilt, 400, "PUT", GROUP, &group, "_group/shop/_rejoin");
@@ -229,7 +232,8 @@ fn a_follower_is_replaced_only_when_its_leader_sees_that_it_is_gone() {
     let mut regions = Regions::start();
     put_plain_group(&regions, &json!({"synchronous": true, "settings": {"index.priority": 7}}));
     write_eventually(&regions.sides[0], 1);
-    let (rejoin, body) = (format!("{GROUP}/_rejoin"), json!({"leader_alias": "east"}));
+    let rejoin = format!("{GROUP}/_rejoin");
+    let body = json!({"leader_alias": "east"});
     let namesake = TestNode::start(crate::NODE, "west");
     let connect = |from: &TestNode, alias: &str, seeds: Value| {
         from.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {format!("cluster.remote.{alias}.seeds"): seeds}})));

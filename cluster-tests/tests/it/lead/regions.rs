@@ -107,7 +107,8 @@ impl Regions {
         eventually(LIMIT, "one cluster leads, and the other is an heir", || {
             let states = self.sides.each_ref().map(failover);
             let has_heir = |at: &usize| {
-                let (own, other) = (&states[*at], &states[1 - *at]);
+                let own = &states[*at];
+                let other = &states[1 - *at];
                 own["state"] == "leading" && own["heirs"] == json!(["east", "west"]) && other["takeover"]["eligible"] == true
             };
             leader = (0..2).find(has_heir);

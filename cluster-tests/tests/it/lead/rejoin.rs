@@ -46,7 +46,8 @@ fn ci_a_follower_is_not_ready_while_its_leader_could_not_rejoin() {
 
 #[test]
 fn ci_a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
-    let (folder, mut regions) = (tempfile::tempdir().unwrap(), Regions::start());
+    let folder = tempfile::tempdir().unwrap();
+    let mut regions = Regions::start();
     let repository = json!({"type": "fs", "settings": {"location": "r"}});
     for side in &mut regions.sides {
         side.configure([format!("path.repo={}", folder.path().display())]);

@@ -64,7 +64,9 @@ impl Nodes {
 
 /// Sends a request while another client keeps asking. The error says what the node has done wrong.
 fn judge(node: &TestNode, name: &str, request: Request) -> Result<Response, String> {
-    let (before, client, (sender, answered)) = (node.cpu_time(), node.client(), mpsc::channel());
+    let before = node.cpu_time();
+    let client = node.client();
+    let (sender, answered) = mpsc::channel();
     std::thread::spawn(move || sender.send(client.send(&request)).ok());
     let answer = loop {
         let answer = answered.recv_timeout(OTHERS_INTERVAL);
@@ -94,7 +96,8 @@ fn judge(node: &TestNode, name: &str, request: Request) -> Result<Response, Stri
 /// Like [`judge`], and names the case if it would come near a limit at full size. Fixed costs are multiplied too, so that is no verdict.
 fn screen(node: &TestNode, name: &str, request: Request) -> Result<Response, String> {
     forget_peak(node);
-    let (time_before, bytes_before) = (node.cpu_time(), peak_bytes(node));
+    let time_before = node.cpu_time();
+    let bytes_before = peak_bytes(node);
     let response = judge(node, name, request)?;
     let time = (node.cpu_time() - time_before) * scale();
     let megabytes = (peak_bytes(node).saturating_sub(bytes_before) * u64::from(scale())) >> 20;
@@ -106,7 +109,9 @@ fn screen(node: &TestNode, name: &str, request: Request) -> Result<Response, Str
 
 /// Runs the next cases of a sample on one run of its scenario, until one has changed something. Returns how many were sent, and a fault.
 fn run_some(nodes: &mut Nodes, sample: &Sample<'_>, cases: &mut Vec<Case>) -> (usize, Option<String>) {
-    let (mut sent, mut fault, bytes) = (0, None, variable("BYTES", BYTES) / scale() as usize);
+    let mut sent = 0;
+    let mut fault = None;
+    let bytes = variable("BYTES", BYTES) / scale() as usize;
     let send = if scale() > 1 { screen } else { judge };
     let replayed = nodes.runner().interrupt(sample.file, sample.scenario, sample.position, |request| {
         while let Some(case) = cases.pop() {
@@ -139,11 +144,15 @@ fn run_some(nodes: &mut Nodes, sample: &Sample<'_>, cases: &mut Vec<Case>) -> (u
 fn nightly_no_inflated_request_ends_a_node_or_keeps_it_busy() {
     let root = crate_path("scenarios");
     let files = load_all(&root, &root).unwrap();
-    let (seed, one_in, only) = (variable("SEED", 0_u64), variable("ONE_IN", ONE_IN), variable("ONLY", String::new()));
+    let seed = variable("SEED", 0_u64);
+    let one_in = variable("ONE_IN", ONE_IN);
+    let only = variable("ONLY", String::new());
     let part = variable("PART", 0_u64);
     let is_named = |name: &str| only.is_empty() || only.lines().any(|line| name.contains(line));
     let is_chosen = |case: &&Case| is_named(&case.name) && hash(&format!("{seed} {}", case.name)) % one_in == part;
-    let (mut nodes, mut sent, mut faults) = (Nodes::start(), 0, Vec::new());
+    let mut nodes = Nodes::start();
+    let mut sent = 0;
+    let mut faults = Vec::new();
     let samples = samples(&files);
     for sample in &samples {
         let mut cases: Vec<Case> = sample.cases.iter().filter(is_chosen).cloned().collect();

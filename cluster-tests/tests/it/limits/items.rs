@@ -241,7 +241,8 @@ fn ci_a_value_counts_for_each_bucket_sort_and_clause() {
     node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}})));
     let document = json!({"k": "a".repeat(32_000), "v": (0..20_000).collect::<Vec<_>>(), "t": "ab ac ad ae"});
     node.must(201, "POST", "/i/_doc?refresh", Some(&document));
-    let (tag, generator) = ("a".repeat(500_000), json!({"field": "t", "min_word_length": 1, "prefix_length": 0}));
+    let tag = "a".repeat(500_000);
+    let generator = json!({"field": "t", "min_word_length": 1, "prefix_length": 0});
     let phrase = json!({"field": "t", "size": 1_000, "max_errors": 9, "confidence": 0, "direct_generator": [generator],
         "highlight": {"pre_tag": tag, "post_tag": tag}});
     let sources = json!([{"k": {"terms": {"field": "k"}}}, {"v": {"terms": {"field": "v"}}}]);

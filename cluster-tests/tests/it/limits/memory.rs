@@ -243,7 +243,8 @@ fn ci_clients_that_do_not_read_leave_memory_for_others() {
     let mut statuses = Vec::new();
     let mut unread = Vec::new();
     for _ in 0..14 {
-        let (mut stream, mut start) = (TcpStream::connect(&address).unwrap(), [0; 12]);
+        let mut stream = TcpStream::connect(&address).unwrap();
+        let mut start = [0; 12];
         stream.write_all(&get_big_document(10).message(&address)).unwrap();
         stream.read_exact(&mut start).unwrap();
         statuses.push(String::from_utf8_lossy(&start[9..]).into_owned());
@@ -260,7 +261,8 @@ fn ci_clients_that_do_not_read_leave_memory_for_others() {
 fn ci_a_node_that_is_short_of_memory_refuses_large_requests_but_not_background_work() {
     let cluster = TestCluster::start(NODE, "short", 2);
     index_big_document(&cluster.nodes[0]);
-    let (node, holder) = (&cluster.nodes[1 - cluster.primary_of("big", 0)], &cluster.nodes[cluster.primary_of("big", 0)]);
+    let node = &cluster.nodes[1 - cluster.primary_of("big", 0)];
+    let holder = &cluster.nodes[cluster.primary_of("big", 0)];
     for id in 2..=6 {
         node.must(201, "PUT", &format!("/big/_doc/{id}?refresh=true"), Some(&json!({"t": "x".repeat(880_000)})));
     }

@@ -60,7 +60,8 @@ pub(super) struct Sample<'f> {
 /// Returns the samples of all routes, from the steps that expect a success.
 pub(super) fn samples(files: &[ScenarioFile]) -> Vec<Sample<'_>> {
     let routes: Vec<_> = tandem_rest::families().into_iter().flat_map(|(_, routes)| routes).collect();
-    let (mut samples, mut known) = (Vec::new(), BTreeSet::new());
+    let mut samples = Vec::new();
+    let mut known = BTreeSet::new();
     for (file, scenario) in files.iter().flat_map(|file| file.scenarios.iter().map(move |scenario| (file, scenario))) {
         for (position, step) in file.before.iter().chain(&scenario.steps).enumerate() {
             let path = step.target.split('?').next().unwrap_or_default();
@@ -79,7 +80,8 @@ pub(super) fn samples(files: &[ScenarioFile]) -> Vec<Sample<'_>> {
 }
 
 fn fits(pattern: &str, path: &str) -> bool {
-    let (wanted, given): (Vec<_>, Vec<_>) = (pattern.split('/').collect(), path.split('/').collect());
+    let wanted: Vec<_> = pattern.split('/').collect();
+    let given: Vec<_> = path.split('/').collect();
     wanted.len() == given.len() && wanted.iter().zip(given).all(|(wanted, given)| *wanted == given || wanted.starts_with('{'))
 }
 
@@ -166,7 +168,8 @@ impl Case {
     /// Marks the place in `body`. Returns the text to replace there, and its replacement.
     fn mark(&self, body: &mut Value, pointer: &str, bytes: usize) -> Option<(String, String)> {
         let value = std::mem::replace(body.pointer_mut(pointer)?, json!(MARK));
-        let (mark, key) = (json!(MARK).to_string(), pointer.rsplit('/').next()?.replace("~1", "/").replace("~0", "~"));
+        let mark = json!(MARK).to_string();
+        let key = pointer.rsplit('/').next()?.replace("~1", "/").replace("~0", "~");
         let new = match (self.inflation, &value) {
             (Inflation::Text(separator), Value::String(text)) => repeated_string(text, separator, bytes),
             (Inflation::Brackets(open, close), Value::String(text)) => {
@@ -176,7 +179,8 @@ impl Case {
             (Inflation::Items, Value::Array(items)) => format!("[{}]", repeated(&items.first()?.to_string(), ",", bytes)),
             (Inflation::Items, Value::Object(fields)) => {
                 let (first, inner) = fields.iter().next()?;
-                let (first, inner) = (escaped(first), inner.to_string());
+                let first = escaped(first);
+                let inner = inner.to_string();
                 let count = bytes / (first.len() + inner.len() + 12);
                 let more: String = (0..count).map(|number| format!(",\"{first}{number}\":{inner}")).collect();
                 format!("{}{more}}}", value.to_string().strip_suffix('}')?)

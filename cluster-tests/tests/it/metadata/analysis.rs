@@ -56,7 +56,8 @@ fn ci_an_index_with_every_field_type_and_raised_limits_fails_back() {
 fn ci_every_definition_that_can_be_drawn_takes_its_documents() {
     let node = TestNode::start(NODE, "drawn");
     for number in 0..4 {
-        let (index, varied) = (format!("full-{number}"), Varied::full(number));
+        let index = format!("full-{number}");
+        let varied = Varied::full(number);
         put(&node, &format!("/{index}"), &varied.definition(1));
         load(&node, &index, &varied, 0..2);
         assert_eq!(found(&node, &index), Some(2));

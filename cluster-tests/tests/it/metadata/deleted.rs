@@ -115,7 +115,8 @@ fn ci_restored_backing_indices_stay_out_of_the_stream_of_the_leader() {
     put(&east, "/_index_template/logs", &json!({"index_patterns": ["shop-logs"], "data_stream": {}}));
     let append = || east.must(201, "POST", "/shop-logs/_doc", Some(&json!({"@timestamp": 1})));
     let restore = |index: &str| format!("{}/_restore", deleted_path(&west, index));
-    let (first, second) = (".ds-shop-logs-000001", ".ds-shop-logs-000002");
+    let first = ".ds-shop-logs-000001";
+    let second = ".ds-shop-logs-000002";
     append();
     east.must(200, "POST", "/shop-logs/_rollover", None);
     put(&west, GROUP, &definition(&east, &west));

@@ -71,7 +71,8 @@ fn switch_to(regions: &Regions, side: usize) {
 /// Waits until `look` returns `expected`. A failure shows what it returned last.
 #[track_caller]
 fn becomes<T: PartialEq<E> + Debug, E: Debug>(expected: E, mut look: impl FnMut() -> T) {
-    let (began, mut last) = (Instant::now(), None);
+    let began = Instant::now();
+    let mut last = None;
     eventually(LIMIT * 2, "an answer", || *last.insert(look()) == expected || began.elapsed() > LIMIT);
     assert_eq!(last.unwrap(), expected);
 }

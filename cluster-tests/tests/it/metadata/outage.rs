@@ -25,7 +25,8 @@ fn wait_for_two_leaders(both: [&TestNode; 2], count: usize) {
 
 #[test]
 fn ci_a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_it_rejoins() {
-    let (mut east, mut west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let mut east = TestNode::start(NODE, "east");
+    let mut west = TestNode::start(NODE, "west");
     for index in ["shop-a", "stray"] {
         east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
     }
@@ -68,7 +69,8 @@ fn ci_a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_i
 
 #[test]
 fn ci_two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_it_is_separated() {
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     for index in ["promoted", "stopped"] {
         east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
         follow(&east, &west, index, index);

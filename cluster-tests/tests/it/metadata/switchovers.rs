@@ -31,7 +31,8 @@ pub(super) fn switch_over(node: &TestNode) -> Value {
 
 /// Moves the watermarks so that the disk is above all of them, or below, and waits until the block of `shop-0` shows it.
 fn set_disk_full(node: &TestNode, is_full: bool) {
-    let (key, mark) = (|name: &str| format!("cluster.routing.allocation.disk.watermark.{name}"), if is_full { "0.0001%" } else { "100%" });
+    let key = |name: &str| format!("cluster.routing.allocation.disk.watermark.{name}");
+    let mark = if is_full { "0.0001%" } else { "100%" };
     let settings = json!({key("low"): mark, key("high"): mark, key("flood_stage"): mark, "cluster.info.update.interval": "10s"});
     put(node, "/_cluster/settings", &json!({"persistent": settings}));
     becomes(is_full, || get(node, "/shop-0/_settings?flat_settings=true")["shop-0"]["settings"][DISK_BLOCK] == "true");
@@ -45,12 +46,14 @@ fn parameter(name: &str) -> Option<usize> {
 #[test]
 #[expect(clippy::print_stdout, reason = "it reports the times")]
 fn nightly_switchovers_of_many_shards_in_a_row_all_end_protected() {
-    let (asked, shards) = (parameter("TANDEM_SWITCHOVERS"), parameter("TANDEM_SWITCHOVER_SHARDS").unwrap_or(40));
+    let asked = parameter("TANDEM_SWITCHOVERS");
+    let shards = parameter("TANDEM_SWITCHOVER_SHARDS").unwrap_or(40);
     let regions = Regions::start();
     let names = create_shards(&regions.sides[EAST], shards);
     let group = json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": true, "failover": {"witnesses": ["w"], "lease": "5m"}});
     put(&regions.sides[WEST], GROUP, &group);
-    let (mut leader, mut times) = (regions.leader_with_heir(), Vec::new());
+    let mut leader = regions.leader_with_heir();
+    let mut times = Vec::new();
     for round in 1..=asked.unwrap_or(2) {
         for name in &names {
             written_to(&regions.sides[leader], name);
@@ -64,7 +67,8 @@ fn nightly_switchovers_of_many_shards_in_a_row_all_end_protected() {
         assert_eq!(count(&regions.sides[leader], "shop-*"), Some((round * names.len()) as u64));
     }
     times.sort();
-    let (median, longest): (Duration, Duration) = (times[times.len() / 2], times[times.len() - 1]);
+    let median: Duration = times[times.len() / 2];
+    let longest: Duration = times[times.len() - 1];
     println!("median {median:.1?}, longest {longest:.1?}");
     assert!(asked.is_none() || longest <= median * 10, "a switchover took over ten times the median");
 }

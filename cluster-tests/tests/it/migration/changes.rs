@@ -61,7 +61,8 @@ fn a_consumer_rebuilds_an_index_although_its_primary_dies_during_the_snapshot() 
 }
 
 pub(super) fn resume_across_a_fork(bug: &str) {
-    let (leader, mut follower) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let leader = TestNode::start(NODE, "east");
+    let mut follower = TestNode::start(NODE, "west");
     plant(&mut follower, bug);
     create(&leader, "a", 1, 0);
     let mut consumer = Consumer::put(&leader, "now");

@@ -110,7 +110,8 @@ fn nightly_a_rollback_retreats_until_it_has_tried_to_open_the_old_cluster_and_th
     assert!(takes_writes(&node));
 
     // The block that comes just before the opening takes effect, and its answer is lost.
-    let (client, is_away) = (old.node.client(), AtomicBool::new(false));
+    let client = old.node.client();
+    let is_away = AtomicBool::new(false);
     old.intercept(move |request| {
         if request.target == "/a/_settings" && !is_away.swap(true, Ordering::Relaxed) {
             client.send(request).unwrap();

@@ -23,7 +23,8 @@ fn elasticsearch() -> Old {
         if request.target == "/" {
             return Some((200, json!({"cluster_uuid": "u", "cluster_name": "old", "version": {"number": "7.17.28"}})));
         }
-        let (shown, real) = (r#""logs""#, &format!(r#""{DATED}""#));
+        let shown = r#""logs""#;
+        let real = &format!(r#""{DATED}""#);
         let body = request.body.as_ref().map(|body| String::from_utf8_lossy(body).replace(shown, real).into_bytes());
         let target = request.target.replace("/logs/", &format!("/{DATED}/"));
         let response = client.send(&Request { target, body, ..request.clone() }).unwrap();
@@ -44,7 +45,8 @@ fn backing_indices(node: &TestNode) -> Vec<Value> {
 #[test]
 fn ci_a_group_follows_dated_backing_indices_as_one_stream() {
     let old = elasticsearch();
-    let (node, group) = (node_beside(&old, ""), "/_plugins/_replication/_group/logs");
+    let node = node_beside(&old, "");
+    let group = "/_plugins/_replication/_group/logs";
     node.must(200, "PUT", group, Some(&json!({"leader_alias": "old", "pattern": "logs"})));
     eventually(LIMIT, "both are followed", || backing_indices(&node) == [".ds-logs-000001", ".ds-logs-000002"]);
     assert_eq!(replication_status(&node, ".ds-logs-000002")["leader_index"], format!(".ds-{DATED}-000002"));

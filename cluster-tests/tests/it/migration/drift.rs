@@ -138,7 +138,8 @@ fn ci_finish_finds_a_write_that_no_push_counts() {
 #[test]
 fn nightly_a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not_return() {
     let (old, node) = old_and_new("");
-    let (document, rules) = (json!({}), || auto_create(&old.node, "persistent"));
+    let document = json!({});
+    let rules = || auto_create(&old.node, "persistent");
     old.node.must(200, "PUT", "/a", Some(&json!({"aliases": {"w": {}}})));
     create(&old.node, "b", 1, 0);
     for step in ["start a* --wait", "cutover --yes", "finish --yes", "start b* --wait"] {
@@ -169,7 +170,8 @@ fn nightly_a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_bac
 #[test]
 fn ci_a_cluster_that_is_started_from_its_data_of_before_a_rollback_gives_way() {
     let (old, mut node) = moved("", one_index);
-    let (folder, data) = (tempfile::tempdir().unwrap(), node.data());
+    let folder = tempfile::tempdir().unwrap();
+    let data = node.data();
     let copy = folder.path().join("copy");
     node.kill();
     copy_folder(&data, &copy);

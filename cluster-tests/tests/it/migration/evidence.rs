@@ -86,7 +86,8 @@ fn ci_a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_time
         create(old, "a", 1, 0);
         write(old, "a", 0..10, "first");
     });
-    let (client, is_blocked) = (old.node.client(), AtomicBool::new(false));
+    let client = old.node.client();
+    let is_blocked = AtomicBool::new(false);
     old.intercept(move |request| {
         if request.target == "/a/_block/write" && !is_blocked.swap(true, Ordering::Relaxed) {
             client.json("PUT", "/a/_doc/last", Some(&json!({}))).unwrap();

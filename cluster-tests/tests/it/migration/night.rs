@@ -38,7 +38,8 @@ fn rebuild(node: &TestNode, alias: &Value) {
 fn ci_only_the_cluster_that_leads_creates_tomorrows_index() {
     let (old, node) = copied("", |old| create(old, "logs-05.06", 1, 0));
     let cluster_settings = || old.node.must(200, "GET", "/_cluster/settings", None);
-    let (before, document) = (cluster_settings(), json!({"n": 1}));
+    let before = cluster_settings();
+    let document = json!({"n": 1});
     node.must(403, "POST", "/logs-05.07/_doc", Some(&document));
     migrate(&node, 0, &["cutover", "--yes"]);
     old.node.must(404, "POST", "/logs-05.07/_doc", Some(&document));

@@ -23,14 +23,18 @@ pub(super) struct Old {
 
 impl Old {
     pub(super) fn start() -> Self {
-        let (node, listener) = (TestNode::start(NODE, "old"), TcpListener::bind("127.0.0.1:0").unwrap());
+        let node = TestNode::start(NODE, "old");
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let hook: Arc<Mutex<Hook>> = Arc::new(Mutex::new(Arc::new(|_: &Request| None)));
-        let (port, url, shared) = (listener.local_addr().unwrap().port(), node.url(), Arc::clone(&hook));
+        let port = listener.local_addr().unwrap().port();
+        let url = node.url();
+        let shared = Arc::clone(&hook);
         let replacements = Arc::new(Mutex::new(Replacements::new()));
         let wanted = Arc::clone(&replacements);
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (client, hook) = (Client::new(&url).unwrap(), Arc::clone(&shared.lock().unwrap()));
+                let client = Client::new(&url).unwrap();
+                let hook = Arc::clone(&shared.lock().unwrap());
                 let replacements = wanted.lock().unwrap().clone();
                 std::thread::spawn(move || relay(&stream, &client, &hook, &replacements));
             }

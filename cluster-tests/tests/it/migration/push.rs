@@ -73,7 +73,8 @@ fn ci_a_push_that_keeps_versions_pauses_when_one_falls() {
 #[test]
 fn ci_a_conflict_is_a_delivery_only_if_the_push_has_caused_it() {
     let (old, node) = pushing("", "sequence");
-    let (client, is_first) = (old.node.client(), AtomicBool::new(true));
+    let client = old.node.client();
+    let is_first = AtomicBool::new(true);
     old.intercept(move |request| {
         let loses_answer = is_bulk(request) && is_first.swap(false, Ordering::Relaxed);
         loses_answer.then(|| client.send(request).unwrap()).map(|_| (503, Value::Null))
@@ -163,7 +164,8 @@ pub(super) fn write_during_the_promotion(bug: &str) {
     write(&old.node, "a", 0..50, "first");
     node.must(200, "PUT", "/_plugins/_replication/a/_start", Some(&json!({"leader_alias": "old", "leader_index": "a"})));
     // Whenever the promotion talks to the old cluster, a client tries to write to the new one.
-    let (url, tried) = (node.url(), Arc::new(Mutex::new(0)));
+    let url = node.url();
+    let tried = Arc::new(Mutex::new(0));
     let counter = Arc::clone(&tried);
     old.intercept(move |request| {
         if request.method == "PUT" && !request.target.contains("_mapping") {
@@ -197,7 +199,8 @@ fn ci_a_group_is_pushed_back_as_a_whole_or_is_not_promoted() {
         write(&old.node, index, 0..20, "first");
     }
     node.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "old", "pattern": "a*"})));
-    let (promote, body) = (format!("{GROUP}/_promote?drain_timeout=30s"), json!({"push_back": true}));
+    let promote = format!("{GROUP}/_promote?drain_timeout=30s");
+    let body = json!({"push_back": true});
     let is_syncing = |index| replication_status(&node, index)["status"] == "SYNCING";
     eventually(LIMIT, "both follow", || is_syncing("a") && is_syncing("a2"));
     old.intercept(|request| (request.target == "/a2/_stats/docs?level=shards").then_some((403, Value::Null)));

@@ -10,7 +10,8 @@ use tempfile::TempDir;
 
 /// Starts an old cluster, and a node that has the repository `r`.
 fn with_repository() -> (Old, TestNode, TempDir) {
-    let (old, folder) = (Old::start(), tempfile::tempdir().unwrap());
+    let old = Old::start();
+    let folder = tempfile::tempdir().unwrap();
     let mut node = node_beside(&old, "");
     node.kill();
     node.configure([format!("path.repo={}", folder.path().display())]);
@@ -110,7 +111,8 @@ fn nightly_restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() 
     eventually(LIMIT, "the restore is named", || node.must(200, "GET", MIGRATION, None).to_string().contains("was restored in place"));
     assert!(migrate(&node, 3, &["status"]).contains("was restored in place"));
 
-    let (client, (noted, answers)) = (node.client(), mpsc::channel());
+    let client = node.client();
+    let (noted, answers) = mpsc::channel();
     old.intercept(move |request| {
         let body = String::from_utf8_lossy(request.body.as_deref().unwrap_or_default());
         if request.target.ends_with("/_settings") && body.contains(r#""index.blocks.read_only":"true""#) {

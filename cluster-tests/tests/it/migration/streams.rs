@@ -37,7 +37,8 @@ fn ci_a_searchable_snapshot_that_ilm_has_renamed_moves_with_its_stream_and_leave
             let error = json!({"type": "illegal_argument_exception", "reason": "a searchable snapshot keeps its write block"});
             return Some((400, json!({"error": error, "status": 400})));
         }
-        let (target, body) = (request.target.replace(SHOWN, REAL), body.map(String::into_bytes));
+        let target = request.target.replace(SHOWN, REAL);
+        let body = body.map(String::into_bytes);
         let response = client.send(&Request { target, body, ..request.clone() }).unwrap();
         Some((response.status, serde_json::from_str(&String::from_utf8_lossy(&response.body).replace(REAL, SHOWN)).unwrap()))
     });

@@ -12,7 +12,8 @@ type Call = (&'static str, &'static str, Option<Value>);
 
 /// Makes a change, and undoes it when the old cluster has taken the same request. That is answered with `status`.
 fn undo_meanwhile(old: &Old, node: &TestNode, (method, target, body): Call, undo: Call, status: u16) {
-    let (urls, (done, undone)) = ([old.node.url(), node.url()], mpsc::channel());
+    let urls = [old.node.url(), node.url()];
+    let (done, undone) = mpsc::channel();
     old.intercept(move |request| {
         (request.method == method && request.target.split('?').next() == Some(target)).then(|| {
             let [there, here] = urls.each_ref().map(|url| Client::new(url).unwrap());
@@ -29,7 +30,8 @@ fn undo_meanwhile(old: &Old, node: &TestNode, (method, target, body): Call, undo
 #[test]
 fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent() {
     let (old, node) = moved("", |old| create(old, "moved", 1, 0));
-    let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));
+    let set = json!({"max_result_window": 20_000});
+    let reset = json!({"max_result_window": null});
     let creation = json!({"settings": {"max_result_window": 20_000, "number_of_replicas": 0}});
     for (target, body, settings, status) in [
         ("/answered", &creation, "/answered/_settings", 200),
@@ -47,13 +49,15 @@ fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_se
 #[test]
 fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_after_a_kill() {
     let (old, mut node) = moved("", |old| create(old, "moved", 1, 0));
-    let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));
+    let set = json!({"max_result_window": 20_000});
+    let reset = json!({"max_result_window": null});
     for (target, body, trace, undo, undo_body) in [
         ("/moved/_settings", set, "max_result_window", "PUT", Some(reset)),
         ("/_index_template/t", json!({"index_patterns": ["t*"]}), "index_patterns", "DELETE", None),
     ] {
         let is_there = || old.node.client().json("GET", target, None).unwrap().1.to_string().contains(trace);
-        let (url, (kill, killed)) = (old.node.url(), mpsc::channel::<()>());
+        let url = old.node.url();
+        let (kill, killed) = mpsc::channel::<()>();
         let killed = Mutex::new(killed);
         old.intercept(move |request| {
             (request.method == "PUT" && request.target.split('?').next() == Some(target)).then(|| {

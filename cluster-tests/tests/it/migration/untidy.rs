@@ -55,7 +55,8 @@ fn ci_an_index_that_syncs_once_an_hour_moves_over_and_back() {
         old.must(200, "POST", "/a/_flush", None);
     });
     // As in OpenSearch, only a flush moves the global checkpoint before the interval has passed.
-    let (client, is_flushed) = (old.node.client(), AtomicBool::new(false));
+    let client = old.node.client();
+    let is_flushed = AtomicBool::new(false);
     old.intercept(move |request| {
         if is_flushed.fetch_or(request.target == "/a/_flush", Ordering::Relaxed) || !request.target.contains("/_stats") {
             return None;

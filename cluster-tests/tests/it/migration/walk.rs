@@ -23,10 +23,12 @@ pub(super) fn migrate(node: &TestNode, code: i32, words: &[&str]) -> String {
 /// Writes and deletes through the alias `orders`, and turns to the other cluster on each refusal. Returns what must be there.
 fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> Sources {
     let clients = urls.each_ref().map(|url| Client::new(url).unwrap());
-    let (mut expected, mut at) = (Sources::new(), 0);
+    let mut expected = Sources::new();
+    let mut at = 0;
     while !stop.load(Ordering::Relaxed) {
         let number = count.load(Ordering::Relaxed);
-        let (id, source) = ((number % 7).to_string(), (!number.is_multiple_of(3)).then(|| json!({"n": number})));
+        let id = (number % 7).to_string();
+        let source = (!number.is_multiple_of(3)).then(|| json!({"n": number}));
         eventually(LIMIT, "a cluster takes the write", || {
             let (_, answer) =
                 clients[at].json(if source.is_some() { "PUT" } else { "DELETE" }, &format!("/orders/_doc/{id}"), source.as_ref()).unwrap();
@@ -50,8 +52,11 @@ fn nightly_an_application_is_moved_over_back_and_over_again() {
     let template = json!({"index_patterns": ["orders-*"], "template": {"settings": {"number_of_shards": 2, "number_of_replicas": 0}}});
     old.node.must(200, "PUT", "/_index_template/orders", Some(&template));
     old.node.must(200, "PUT", "/orders-1", Some(&json!({"aliases": {"orders": {"is_write_index": true}}})));
-    let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
-    let (urls, stopped, counted) = ([old.node.url(), node.url()], Arc::clone(&stop), Arc::clone(&count));
+    let stop = Arc::new(AtomicBool::new(false));
+    let count = Arc::new(AtomicUsize::new(0));
+    let urls = [old.node.url(), node.url()];
+    let stopped = Arc::clone(&stop);
+    let counted = Arc::clone(&count);
     let writer = std::thread::spawn(move || application(&urls, &stopped, &counted));
     for step in [&["start", "--wait"][..], &["cutover", "--yes"], &["rollback", "--yes"], &["start"], &["cutover", "--yes"]] {
         migrate(&node, 0, step);
@@ -83,10 +88,13 @@ fn ci_a_request_that_meets_another_change_of_its_migration_decides_again() {
     create(&old.node, "a", 1, 0);
     migrate(&node, 0, &["start", "--wait"]);
     migrate(&node, 0, &["cutover", "--yes"]);
-    let (target, together) = (format!("{MIGRATION}/_rollback?wait_for_completion"), Barrier::new(8));
+    let target = format!("{MIGRATION}/_rollback?wait_for_completion");
+    let together = Barrier::new(8);
     std::thread::scope(|scope| {
         for _ in 0..8 {
-            let (client, target, together) = (node.client(), &target, &together);
+            let client = node.client();
+            let target = &target;
+            let together = &together;
             scope.spawn(move || {
                 together.wait();
                 let (status, answer) = client.json("POST", target, None).unwrap();
@@ -115,7 +123,8 @@ fn ci_the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
         old.node.must(503, "DELETE", &format!("{target}?timeout=50ms"), None);
         old.node.must(503, "POST", &format!("/{index}/_update/39?timeout=50ms"), Some(&json!({"doc": {"n": -1}})));
     }
-    let (client, (noted, settings_at_alias_change)) = (old.node.client(), mpsc::channel());
+    let client = old.node.client();
+    let (noted, settings_at_alias_change) = mpsc::channel();
     old.intercept(move |request| {
         if request.target == "/_aliases" {
             noted.send(client.json("GET", "/a,later/_settings", None).unwrap().1).unwrap();
@@ -245,7 +254,8 @@ fn nightly_a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupt
     let printed = migrate(&node, 1, &["cutover", "--yes", "--drain-timeout", "600ms"]);
     assert!(printed.contains("[drain_timeout] of [600ms] has passed") && printed.contains("429"), "{printed}");
     let (blocked, was_blocked) = mpsc::channel();
-    let (client, is_overloaded) = (old.node.client(), Arc::new(AtomicBool::new(false)));
+    let client = old.node.client();
+    let is_overloaded = Arc::new(AtomicBool::new(false));
     let refuses = Arc::clone(&is_overloaded);
     // From the last write before each block on, searches are refused.
     old.intercept(move |request| {

@@ -29,7 +29,8 @@ fn a_user_without_roles_keeps_objects_that_no_other_user_can_reach() {
     let everywhere = json!([{"index_patterns": ["*"], "allowed_actions": ["indices_all"]}]);
     let role = json!({"cluster_permissions": ["cluster_monitor", "cluster_composite_ops"], "index_permissions": everywhere});
     node.must(201, "PUT", &format!("{API}/roles/indices"), Some(&role));
-    let (ada, bob) = (user(&node, "ada", &[]), user(&node, "bob", &["indices"]));
+    let ada = user(&node, "ada", &[]);
+    let bob = user(&node, "bob", &["indices"]);
     for target in ["/_saved_objects/request", "/_openapi.json"] {
         let request = Request { method: "GET".to_owned(), target: target.to_owned(), ..Request::default() };
         assert_eq!(node.anonymous().send(&request).unwrap().status, 401);
@@ -85,7 +86,8 @@ fn concurrent_saves_are_all_kept_and_survive_a_restart() {
 
 #[test]
 fn a_rule_for_all_indices_does_not_replicate_saved_objects() {
-    let (leader, follower) = (TestNode::start(NODE, "saved-leader"), TestNode::start(NODE, "saved-follower"));
+    let leader = TestNode::start(NODE, "saved-leader");
+    let follower = TestNode::start(NODE, "saved-follower");
     leader.must(201, "PUT", "/_saved_objects/request/east", Some(&json!({})));
     leader.must(200, "PUT", "/books", None);
     follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}})));

@@ -39,7 +39,9 @@ fn ci_stalled_connections_leave_descriptors_for_shards_and_clients() {
     let node = TestNode::start(&limited, "stalled");
     // Less than the time after which a stalled connection is closed anyway.
     let client = node.client().with_silence_limit(Duration::from_secs(9));
-    let (url, transport, body) = (node.url(), node.seed(), bulk_head(100, "") + "{");
+    let url = node.url();
+    let transport = node.seed();
+    let body = bulk_head(100, "") + "{";
     let kinds = [(&url, ""), (&url, "GET / HT"), (&url, "GET / HTTP/1.1\r\n\r\n"), (&url, body.as_str()), (&transport, "PRI")];
     for (round, (address, sent)) in kinds.into_iter().enumerate() {
         let _stalled: Vec<TcpStream> = (0..270).map(|_| connect(address, sent)).collect();

@@ -70,7 +70,8 @@ fn the_counters_of_a_node_do_not_fall_when_an_index_goes() {
 fn ci_a_scrape_calls_no_other_cluster() {
     const SCRAPES: usize = 200;
     const LIMIT: Duration = Duration::from_secs(60);
-    let (mut leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "scraped"));
+    let mut leader = TestNode::start(NODE, "asked");
+    let follower = TestNode::start(NODE, "scraped");
     let link = Link::to(&mut leader, Shape { delay: Duration::ZERO, megabits_per_second: 10_000 });
     leader.kill();
     leader.restart();

@@ -77,7 +77,8 @@ fn ci_a_stopping_node_waits_for_the_recovery_from_its_only_copy() {
         state["metadata"]["cluster_coordination"]["last_committed_config"].as_array().is_some_and(|voters| voters.len() == 3)
     });
     let at = cluster.primary_of("a", 0);
-    let (holder, other) = (&cluster.nodes[at], &cluster.nodes[(at + 1) % 3]);
+    let holder = &cluster.nodes[at];
+    let other = &cluster.nodes[(at + 1) % 3];
     set_rate(other, "1kb");
     other.must(200, "PUT", "/a/_settings", Some(&json!({"number_of_replicas": 1})));
     holder.signal("TERM");

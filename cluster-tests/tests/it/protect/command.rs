@@ -77,7 +77,8 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
 #[test]
 fn ci_the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     let clusters = Clusters::start(|_| ());
-    let (east, west) = (&clusters.east, &clusters.west);
+    let east = &clusters.east;
+    let west = &clusters.west;
     west.must(201, "PUT", "/stray/_doc/1", Some(&json!({})));
     clusters.protect("--dry-run").ends_with(3).says(&["west has indices and east has none", "--without-standby"]);
     east.must(201, "PUT", "/orders/_doc/1", Some(&json!({"text": format!("{:?}", Vec::from_iter(0..9_000))})));
@@ -160,7 +161,9 @@ fn nightly_a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_t
     });
     at(&clusters.east, "snapshot repositories add vault vault").ends_with(0);
     clusters.protect("--without-standby continue").ends_with(0);
-    let (east, west, witness) = (clusters.east.url(), clusters.west.url(), clusters.witness.url());
+    let east = clusters.east.url();
+    let west = clusters.west.url();
+    let witness = clusters.witness.url();
     let mut protect = command(&format!("protect {east} {west} --witness {witness} --archive vault --timeout 5s"));
     run(protect.current_dir(folder.path())).ends_with(1);
     let readiness = || clusters.west.must(200, "GET", &format!("{GROUP}/_readiness"), None);

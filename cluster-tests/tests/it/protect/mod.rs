@@ -64,7 +64,9 @@ impl Clusters {
 
     /// Runs the command with east as the leader, west as the standby, and these further options.
     pub(crate) fn protect(&self, options: &str) -> Ran {
-        let (east, west, witness) = (self.east.url(), self.west.url(), self.witness.url());
+        let east = self.east.url();
+        let west = self.west.url();
+        let witness = self.witness.url();
         let mut protect = command(&format!("protect {east} {west} --witness {witness} --timeout {}s {options}", LIMIT.as_secs()));
         let nodes = [("leader", &self.east), ("standby", &self.west), ("witness", &self.witness)];
         for ((role, node), password) in nodes.into_iter().zip(&self.passwords).filter(|((_, node), _)| node.url().starts_with("https://")) {
@@ -104,6 +106,7 @@ pub(crate) fn wait_until_leading(cluster: &Client) {
 
 /// Waits until a cluster follows, and would take over.
 pub(crate) fn wait_until_ready(cluster: &Client) {
-    let (target, is_ready) = (format!("{GROUP}/_readiness"), |(_, answer): (u16, Value)| answer["ready"] == true);
+    let target = format!("{GROUP}/_readiness");
+    let is_ready = |(_, answer): (u16, Value)| answer["ready"] == true;
     eventually(LIMIT, "the standby is ready", || cluster.json("GET", &target, None).is_ok_and(is_ready));
 }

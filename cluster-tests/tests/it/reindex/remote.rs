@@ -72,7 +72,9 @@ fn ci_an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
     assert!(seen[1].starts_with("POST /es/from/_search?scroll="), "{seen:?}");
     assert_eq!(seen[3..], ["POST /es/_search/scroll?scroll=301s id", "DELETE /es/_search/scroll id"]);
 
-    let (fault, first, last) = (|status: u16| (status, json!({})), page(json!(1), hit.clone()), page(json!(1), json!([])));
+    let fault = |status: u16| (status, json!({}));
+    let first = page(json!(1), hit.clone());
+    let last = page(json!(1), json!([]));
     let answers = vec![fault(0), fault(503), version("9.2.1"), fault(502), first.clone(), fault(504), fault(0), last, fault(200)];
     let server = serve(&listener, answers);
     assert_eq!(node.must(200, "POST", "/_reindex", Some(&request))["retries"]["search"], 5);
@@ -83,7 +85,8 @@ fn ci_an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
     assert!(server.join().unwrap()[1].contains(r#""_source":true"#));
 
     // With `max_docs`, the page that a repeated request may skip would not be missed.
-    let (server, mut limited) = (serve(&listener, vec![version("9.1.0"), first, fault(504), fault(200)]), request.clone());
+    let server = serve(&listener, vec![version("9.1.0"), first, fault(504), fault(200)]);
+    let mut limited = request.clone();
     limited["max_docs"] = 50.into();
     node.must(504, "POST", "/_reindex", Some(&limited));
     assert!(!server.join().unwrap()[1].contains("exclude_vectors"));

@@ -20,7 +20,8 @@ fn wait_for_status(node: &TestNode, task: &str, what: &str, holds: impl Fn(&Valu
 #[test]
 fn ci_a_task_is_cancelled_or_rethrottled_from_another_node() {
     let cluster = TestCluster::start(NODE, "reindex", 2);
-    let (here, there) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let here = &cluster.nodes[0];
+    let there = &cluster.nodes[1];
     fill(here, "from", 40);
     let [cancelled, hurried] = ["cancelled", "hurried"].map(|index| begin(there, &format!("{SLOWLY}&slices=2"), &copy_to(index)));
     for task in [&cancelled, &hurried] {

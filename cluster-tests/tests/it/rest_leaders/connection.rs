@@ -22,13 +22,15 @@ fn ci_a_secured_leader_is_followed_by_a_reader_with_a_password_or_a_certificate(
     let user = json!({"password": password, "opendistro_security_roles": ["follower"]});
     leader.must(201, "PUT", "/_plugins/_security/api/internalusers/tandem", Some(&user));
 
-    let (folder, issued) = (tempfile::tempdir().unwrap(), leader.client_certificate("admin"));
+    let folder = tempfile::tempdir().unwrap();
+    let issued = leader.client_certificate("admin");
     let file = |name: &str, text: &str| {
         std::fs::write(folder.path().join(name), text).unwrap();
         folder.path().join(name).display().to_string()
     };
     let mut settings = connection(&leader);
-    let (url, authority) = (leader.url(), leader.ca_file().display().to_string());
+    let url = leader.url();
+    let authority = leader.ca_file().display().to_string();
     settings.extend(
         [
             format!("old.ssl.certificate_authorities={authority}"),
@@ -55,8 +57,10 @@ fn ci_a_secured_leader_is_followed_by_a_reader_with_a_password_or_a_certificate(
 
 #[test]
 fn a_token_or_a_signature_is_sent_and_no_request_can_change_where_to() {
-    let (listener, folder) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());
-    let (address, token) = (listener.local_addr().unwrap(), folder.path().join("token"));
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let address = listener.local_addr().unwrap();
+    let token = folder.path().join("token");
     std::fs::write(&token, "hunter2\n").unwrap();
     let settings = [
         format!("keyed.url=http://{address}/prefix"),

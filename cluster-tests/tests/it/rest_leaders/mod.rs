@@ -74,7 +74,8 @@ fn ci_an_index_is_followed_through_a_crash_and_a_pause_and_is_promoted_without_l
     let leader = TestNode::start(NODE, "rest-leader");
     create(&leader, "shop", 2);
     write(&leader, "shop", 0..300, 7);
-    let (mut follower, further) = (follower_of(&leader, "rest-follower", ""), TestNode::start(NODE, "rest-further"));
+    let mut follower = follower_of(&leader, "rest-follower", "");
+    let further = TestNode::start(NODE, "rest-further");
     start(&follower, "shop");
     await_equal(&leader, &follower, "shop");
     follow(&follower, &further, "shop", "shop");
@@ -193,7 +194,8 @@ fn a_filtered_source_is_followed_only_if_that_is_accepted() {
         leader.must(200, "PUT", &format!("/{index}"), Some(&json!({"mappings": mappings})));
         write(&leader, index, 0..20, 7);
     }
-    let (start, mut body) = (format!("{API}/shop/_start"), json!({"leader_alias": "old", "leader_index": "shop"}));
+    let start = format!("{API}/shop/_start");
+    let mut body = json!({"leader_alias": "old", "leader_index": "shop"});
     assert!(follower.must(400, "PUT", &start, Some(&body)).to_string().contains("[accept_filtered_source] allows that"));
     body["accept_filtered_source"] = json!(true);
     follower.must(200, "PUT", &start, Some(&body));

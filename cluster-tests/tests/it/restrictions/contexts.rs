@@ -12,7 +12,8 @@ pub(super) fn a_context_belongs_to_its_user_and_obeys_the_roles_of_today(cluster
     let begin = || must(&ann, 200, "POST /whole/_search?scroll=1m", &json!({"size": 10, "sort": ["n"]}));
     let next = |page: &Value| json!({"scroll_id": page["_scroll_id"], "scroll": "1m"});
 
-    let (mut page, mut seen) = (begin(), Vec::new());
+    let mut page = begin();
+    let mut seen = Vec::new();
     let stolen = must(&max, 403, "POST /_search/scroll", &next(&page));
     assert_eq!(stolen["error"]["reason"], "Wrong user in reader context");
     must(&admin.client(), 403, "POST /_search/scroll", &next(&page));

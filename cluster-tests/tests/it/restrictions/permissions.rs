@@ -41,7 +41,8 @@ pub(super) fn forbidden_indices_look_like_missing_ones(cluster: &TestCluster) {
         ]
     };
     for ((line, status, body), (missing_line, _, missing_body)) in requests("shown").into_iter().zip(requests("absent")) {
-        let (mut existing, mut missing) = (must(&ann, status, &line, &body), ask(&ann, &missing_line, &missing_body).1);
+        let mut existing = must(&ann, status, &line, &body);
+        let mut missing = ask(&ann, &missing_line, &missing_body).1;
         (existing["took"], missing["took"]) = (Value::Null, Value::Null);
         assert!(existing.to_string().contains("security_exception"), "{line} {body}: {existing}");
         assert_eq!(existing.to_string().replace("shown", "absent"), missing.to_string(), "{line} {body}");

@@ -19,7 +19,8 @@ fn rules_hold_on_a_follower_and_in_a_search_of_another_cluster() {
     pair(&leader, &follower);
     follow(&leader, &follower, "whole", "copy");
     put_user(&follower, "ann", &corpus::permission("copy"));
-    let (admin, ann) = (follower.client(), follower.client_as("ann", PASSWORD));
+    let admin = follower.client();
+    let ann = follower.client_as("ann", PASSWORD);
     eventually(LIMIT, "the follower has every document", || ask(&admin, "GET /copy/_count", &Value::Null).1["count"] == corpus::DOCUMENTS);
     let everything = json!({"size": 50, "sort": ["n"], "aggs": {"tags": {"terms": {"field": "tag", "min_doc_count": 0}}}});
     let sources = |answer: &Value| {

@@ -60,7 +60,9 @@ fn answers(client: &Client, index: &str, cases: &[&Case]) -> Vec<(u16, String)> 
 }
 
 pub(super) fn answers_equal_those_of_an_index_with_only_the_visible_data(cluster: &TestCluster) {
-    let (all, admin, mut wrong) = (cases(), cluster.any().client(), Vec::new());
+    let all = cases();
+    let admin = cluster.any().client();
+    let mut wrong = Vec::new();
     // These run both first and last, to check that neither user gets a response cached for the other.
     let cached: Vec<&Case> = all.iter().filter(|case| case.body.starts_with(r#"{"size":0"#)).step_by(4).collect();
     let unrestricted = answers(&admin, "whole", &cached);

@@ -11,7 +11,8 @@ use tandem_cluster_tests::process::TestNode;
 
 /// A directory in which every name with `ann` is a user, and every password with `right` is right.
 fn directory(is_down: &Arc<AtomicBool>) -> String {
-    let (listener, is_down) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::clone(is_down));
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let is_down = Arc::clone(is_down);
     let address = listener.local_addr().unwrap().to_string();
     std::thread::spawn(move || {
         for stream in listener.incoming().map_while(Result::ok).filter(|_| !is_down.load(Ordering::Relaxed)) {
@@ -45,8 +46,10 @@ fn talk(mut stream: TcpStream) -> std::io::Result<()> {
 
 #[test]
 fn ci_a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
-    let (hanging, is_down) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::new(AtomicBool::new(false)));
-    let (node, healthy) = (TestNode::start_secured(NODE, "directory", &[]), directory(&is_down));
+    let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
+    let is_down = Arc::new(AtomicBool::new(false));
+    let node = TestNode::start_secured(NODE, "directory", &[]);
+    let healthy = directory(&is_down);
     let configure = |hosts: &[&str], connect_timeout: u32| {
         let config =
             json!({"hosts": hosts, "bind_dn": "cn=s", "password": "right", "usersearch": "(uid={0})", "connect_timeout": connect_timeout});
@@ -65,7 +68,8 @@ fn ci_a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
     assert_eq!(hanging.incoming().map_while(Result::ok).count(), 1, "the second sign-in does not wait for it again");
 
     configure(&[&healthy], 5_000);
-    let (internal, limit) = (user(&node, "ida", &[]), json!({"type": "username", "authentication_backend": "ldap", "allowed_tries": 2}));
+    let internal = user(&node, "ida", &[]);
+    let limit = json!({"type": "username", "authentication_backend": "ldap", "allowed_tries": 2});
     node.must(200, "PUT", &api("authfailurelisteners/names"), Some(&limit));
     is_down.store(true, Ordering::Relaxed);
     for (name, password) in [("ann", "right"), ("ida", "wrong")].repeat(3) {

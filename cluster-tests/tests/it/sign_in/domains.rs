@@ -19,7 +19,8 @@ pub(super) fn domain(kind: &str, config: Value) -> Value {
 #[test]
 fn tokens_of_an_openid_provider_sign_in_and_its_keys_can_change() {
     let node = TestNode::start_secured(NODE, "openid", &[]);
-    let (first, second) = (Key::new("first"), Key::new("second"));
+    let first = Key::new("first");
+    let second = Key::new("second");
     let provider = Provider::start(&first);
     let url = provider.discovery_url();
     let config = json!({"openid_connect_url": url, "roles_key": "groups", "required_audience": "search", "jwt_url_parameter": "jwt"});
@@ -73,7 +74,8 @@ fn certificates_proxies_anonymous_access_and_impersonation_work_only_once_config
     assert_eq!([who(&node.anonymous()), who(&node.client_as("admin", "wrong"))], ["opendistro_security_anonymous", "401"]);
     assert_eq!(get(&node.anonymous(), "/").status, 403);
 
-    let (header, ann) = ("opendistro_security_impersonate_as", user(&node, "ann", &[]));
+    let header = "opendistro_security_impersonate_as";
+    let ann = user(&node, "ann", &[]);
     assert_eq!(who(&node.client().with_header(header, "ann")), "ann");
     assert_eq!([who(&node.client().with_header(header, "bob")), who(&ann.with_header(header, "admin"))], ["403"; 2]);
     assert!(has(&audited(&node, "AUTHENTICATED"), "audit_request_initiating_user", "admin"));

@@ -59,7 +59,8 @@ fn a_weak_initial_password_is_refused_and_a_generated_one_stays_out_of_the_log_a
 #[test]
 fn files_seed_a_new_cluster_and_are_merged_and_written_out_later() {
     let config = tempfile::tempdir().unwrap();
-    let (folder, backup) = (config.path().join("opensearch-security"), config.path().join("backup"));
+    let folder = config.path().join("opensearch-security");
+    let backup = config.path().join("backup");
     fs::create_dir(&folder).unwrap();
     fs::write(config.path().join("opensearch.yml"), "").unwrap();
     let users = format!(
@@ -80,7 +81,8 @@ fn files_seed_a_new_cluster_and_are_merged_and_written_out_later() {
     node.must(200, "DELETE", &api("cache"), None);
     assert_eq!(who(&node.client_as("old", "old password")), "old");
 
-    let (backup_text, users_file) = (backup.to_str().unwrap(), backup.join("internal_users.yml"));
+    let backup_text = backup.to_str().unwrap();
+    let users_file = backup.join("internal_users.yml");
     security(&node, &["export", backup_text]);
     assert_eq!(mode(&users_file), 0o600);
     assert_eq!(security(&node, &["import", "-cd", backup_text]), "nothing to change\n");

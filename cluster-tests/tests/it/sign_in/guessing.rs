@@ -33,8 +33,11 @@ fn ci_an_unknown_user_and_a_wrong_password_get_the_same_answer_for_the_same_work
 #[test]
 fn ci_others_sign_in_while_somebody_guesses() {
     let node = TestNode::start_secured(NODE, "guessing", &[]);
-    let (warm, cold, guesser) = (node.client(), user(&node, "ann", &["all_access"]), node.client_as("admin", "wrong"));
-    let (is_over, refused) = (AtomicBool::new(false), AtomicU32::new(0));
+    let warm = node.client();
+    let cold = user(&node, "ann", &["all_access"]);
+    let guesser = node.client_as("admin", "wrong");
+    let is_over = AtomicBool::new(false);
+    let refused = AtomicU32::new(0);
     std::thread::scope(|scope| {
         for _ in 0..4 {
             scope.spawn(|| {
@@ -57,7 +60,8 @@ fn ci_the_body_of_an_unauthenticated_request_is_not_awaited() {
     node.spawn();
     let address = node.url().split("://").last().unwrap().to_owned();
     let exchange = |head: &str| {
-        let (mut stream, mut answer) = (TcpStream::connect(&address).ok()?, String::new());
+        let mut stream = TcpStream::connect(&address).ok()?;
+        let mut answer = String::new();
         stream.set_read_timeout(Some(LIMIT)).ok()?;
         stream.write_all(format!("{head}\r\nhost: a\r\n\r\n").as_bytes()).ok()?;
         stream.read_to_string(&mut answer).ok().map(|_| answer)

@@ -151,7 +151,8 @@ fn ci_a_standby_is_ready_only_with_keys_and_accepts_tokens_when_the_provider_is_
 fn ci_tokens_are_accepted_while_only_the_address_for_the_console_is_unreachable() {
     let node = TestNode::start_secured(NODE, "keys-without-discovery", &[]);
     let key = Key::new("first");
-    let (internal, public) = (Provider::start(&key), Provider::start(&key));
+    let internal = Provider::start(&key);
+    let public = Provider::start(&key);
     public.is_down.store(true, Ordering::Relaxed);
     let config = json!({"jwks_uri": format!("{}/keys", internal.url), "openid_connect_url": public.discovery_url(), "console_client_id": "a",
         "required_issuer": public.url, "no_audience": true});

@@ -56,7 +56,8 @@ pub(super) struct Key(&'static str, EcdsaKeyPair);
 
 impl Key {
     pub(super) fn new(id: &'static str) -> Self {
-        let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
+        let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
+        let random = SystemRandom::new();
         let generated = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
         Self(id, EcdsaKeyPair::from_pkcs8(algorithm, generated.as_ref(), &random).unwrap())
     }

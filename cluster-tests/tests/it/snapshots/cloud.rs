@@ -51,7 +51,8 @@ fn ci_a_snapshot_outlasts_damage_on_the_way_and_passing_errors() {
     write(&node, "a", 0..9, 1_100_000);
     node.must(200, "POST", "/a/_forcemerge?max_num_segments=1", None);
     let slow_for = Duration::from_secs(if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { 12 } else { 0 });
-    let (mut slow_since, mut pending) = (None, vec!["file-", "partNumber=2", "uploadId"]);
+    let mut slow_since = None;
+    let mut pending = vec!["file-", "partNumber=2", "uploadId"];
     bucket.fail(move |request| {
         if slow_since.is_none_or(|since: Instant| since.elapsed() < slow_for) {
             slow_since.get_or_insert_with(Instant::now);
@@ -151,9 +152,12 @@ fn hand_out(request: &mut Request) -> Option<(u16, String)> {
 
 #[test]
 fn ci_a_role_is_used_only_where_the_settings_ask_for_it() {
-    let (bucket, services, folder) = (Bucket::start(), Bucket::start(), tempfile::tempdir().unwrap());
+    let bucket = Bucket::start();
+    let services = Bucket::start();
+    let folder = tempfile::tempdir().unwrap();
     services.fail(hand_out);
-    let (token, pod) = (file(&folder, "token", "from-file"), format!("{}/pod", services.url()));
+    let token = file(&folder, "token", "from-file");
+    let pod = format!("{}/pod", services.url());
     let roles = [
         ("s3", "web_identity", "Credential=web/"),
         ("s3", "container", "Credential=container/"),
@@ -191,7 +195,8 @@ fn ci_a_role_is_used_only_where_the_settings_ask_for_it() {
 
     bucket.fail(|_| Some(refusal(403, "AccessDenied", "seen")));
     for (kind, client, authorization) in roles {
-        let (refused, seen) = (register(&node, 500, kind, json!({"client": client})), bucket.seen());
+        let refused = register(&node, 500, kind, json!({"client": client}));
+        let seen = bucket.seen();
         assert!(
             seen.len() == 1 && seen[0].contains(authorization) && seen[0].contains("content-md5"),
             "{kind} {client}: {refused} {seen:?}"
@@ -201,9 +206,12 @@ fn ci_a_role_is_used_only_where_the_settings_ask_for_it() {
 
 #[test]
 fn ci_google_cloud_storage_and_s3_are_reached_through_a_proxy() {
-    let (proxy, services, folder) = (Bucket::start(), Bucket::start(), tempfile::tempdir().unwrap());
+    let proxy = Bucket::start();
+    let services = Bucket::start();
+    let folder = tempfile::tempdir().unwrap();
     services.fail(hand_out);
-    let (closed, password) = (format!("http://127.0.0.1:{}", free_port()), file(&folder, "proxy", "ann:hush\n"));
+    let closed = format!("http://127.0.0.1:{}", free_port());
+    let password = file(&folder, "proxy", "ann:hush\n");
     let own = [
         format!("endpoint={closed}"),
         "credentials_source=instance".to_owned(),

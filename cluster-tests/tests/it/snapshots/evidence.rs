@@ -114,7 +114,8 @@ fn assert_unmounted(node: &TestNode) {
 fn the_folder_of_an_absent_mount_is_not_made_anew() {
     let store = Store::folder();
     let mut node = killed_after_snapshot(&store, "unmounted");
-    let (mount, away) = (store.folder.path().join("r"), store.folder.path().join("away"));
+    let mount = store.folder.path().join("r");
+    let away = store.folder.path().join("away");
     std::fs::rename(&mount, &away).unwrap();
     std::fs::create_dir(&mount).unwrap();
     node.restart();

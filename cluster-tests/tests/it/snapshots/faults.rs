@@ -95,7 +95,8 @@ fn assert_whole(node: &TestNode, index: &str, copy: &str, acknowledged: &[u64]) 
     node.must(200, "POST", &format!("/{index},{copy}/_refresh"), None);
     let mut ids = Vec::new();
     for shard in 0..SHARDS {
-        let (mut live, restored) = (operations(node, index, shard), operations(node, copy, shard));
+        let mut live = operations(node, index, shard);
+        let restored = operations(node, copy, shard);
         live.retain(|seq_no, _| restored.last_key_value().is_some_and(|(last, _)| seq_no <= last));
         assert!(live == restored, "shard {shard} of {copy} is no prefix of {index}: {} and {} documents", restored.len(), live.len());
         ids.extend(restored.values().map(|source| source["id"].as_str().unwrap().parse::<u64>().unwrap()));
@@ -114,7 +115,8 @@ fn await_restores(node: &TestNode) {
 
 #[test]
 fn ci_a_successful_snapshot_restores_completely_whichever_node_fails() {
-    let (store, full) = (Store::new(), std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full"));
+    let store = Store::new();
+    let full = std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full");
     // From its own namespace a node could not reach an S3 server on the loopback address.
     let own_network = full && store.s3_endpoint.is_none();
     let faults: &[Fault] = if own_network { &[Fault::Kill, Fault::Pause, Fault::CutOff] } else { &[Fault::Kill, Fault::Pause] };
@@ -122,9 +124,11 @@ fn ci_a_successful_snapshot_restores_completely_whichever_node_fails() {
     let settings: Vec<&str> = settings.iter().map(String::as_str).collect();
     let mut cluster = TestCluster::start_as(NODE, "snapshot-faults", 3, &Plan { settings: &settings, own_network, ..Plan::default() });
     store.register(cluster.any(), json!({"max_snapshot_bytes_per_sec": "60kb", "max_restore_bytes_per_sec": "200kb"}));
-    let (load, mut random) = (Load::default(), Random::new(26));
+    let load = Load::default();
+    let mut random = Random::new(26);
     for round in 0..if full { 40 } else { 2 } {
-        let (index, name) = (format!("load-{}", round / ROUNDS_PER_INDEX), format!("s{round}"));
+        let index = format!("load-{}", round / ROUNDS_PER_INDEX);
+        let name = format!("s{round}");
         if round % ROUNDS_PER_INDEX == 0 {
             cluster.any().must(200, "DELETE", "/load-*", None);
             create_index(cluster.any(), &index, SHARDS, 1);
@@ -135,7 +139,8 @@ fn ci_a_successful_snapshot_restores_completely_whichever_node_fails() {
         write(cluster.any(), &index, first..first + 30, 8_000);
         load.acknowledged.lock().unwrap().extend(first..first + 30);
         // Twelve rounds have every fault, in both phases, for the cluster manager and for another node.
-        let (in_snapshot, fault) = (round % 2 == 0, faults[round as usize / 4 % faults.len()]);
+        let in_snapshot = round % 2 == 0;
+        let fault = faults[round as usize / 4 % faults.len()];
         let victim = (cluster.manager() + if round % 4 == 0 || round % 4 == 3 { 0 } else { 1 + random.below(2) }) % 3;
         let witness = (victim + 1) % 3;
         let client = cluster.nodes[witness].client();

@@ -7,7 +7,8 @@ use tandem_cluster_tests::process::{assert_same, eventually, follow, level, repl
 #[test]
 fn ci_the_follower_of_a_restored_leader_pauses_and_recovers_by_delta_resync() {
     let store = Store::folder();
-    let (leader, follower) = (store.node("snapshot-leader"), store.node("snapshot-follower"));
+    let leader = store.node("snapshot-leader");
+    let follower = store.node("snapshot-follower");
     [&leader, &follower].into_iter().for_each(|node| store.register(node, json!({})));
     create_index(&leader, "a", 1, 0);
     write(&leader, "a", 0..100, 100);

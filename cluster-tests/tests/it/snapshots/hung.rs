@@ -58,7 +58,8 @@ fn ci_a_hung_mount_holds_up_only_its_own_repository() {
 #[test]
 fn ci_a_hung_file_of_credentials_holds_up_no_write() {
     for setting in ["credentials_file", "identity_token_file"] {
-        let (bucket, folder) = (Bucket::start(), tempfile::tempdir().unwrap());
+        let bucket = Bucket::start();
+        let folder = tempfile::tempdir().unwrap();
         let pipe = folder.path().join("pipe");
         make_hung_file(&pipe);
         let settings = [format!("endpoint={}", bucket.url()), format!("{setting}={}", pipe.display()), "role_arn=role".to_owned()];

@@ -89,7 +89,8 @@ fn a_policy_is_checked_and_gives_no_permission_that_its_user_lacks() {
     node.must(201, "PUT", "/_plugins/_security/api/roles/planner", Some(&role));
     let user = json!({"password": "a-long-Phrase-17-for-rita!", "opendistro_security_roles": ["planner"]});
     node.must(201, "PUT", "/_plugins/_security/api/internalusers/operator", Some(&user));
-    let (client, mut policy) = (node.client_as("operator", "a-long-Phrase-17-for-rita!"), every_second("r"));
+    let client = node.client_as("operator", "a-long-Phrase-17-for-rita!");
+    let mut policy = every_second("r");
     assert!(client.must(403, "POST", POLICY, Some(&policy)).to_string().contains("cluster:admin/snapshot/delete"));
     policy["deletion"] = Value::Null;
     client.must(201, "POST", POLICY, Some(&policy));
@@ -104,7 +105,8 @@ fn reading_a_snapshot_back_finds_damage_and_the_next_snapshot_does_not_share_it(
     write(&node, "a", 0..20, 1_000);
     node.must(200, "PUT", "/_snapshot/r/first?wait_for_completion=true", None);
     let verify = |name: &str| node.must(200, "POST", &format!("/_snapshot/r/{name}/_verify"), None);
-    let (files, whole) = (store.shard_files(), verify("first"));
+    let files = store.shard_files();
+    let whole = verify("first");
     assert_eq!((&whole["intact"], &whole["file_count"]), (&json!(true), &json!(files.len())), "{whole}");
 
     let mut bytes = std::fs::read(&files[0]).unwrap();

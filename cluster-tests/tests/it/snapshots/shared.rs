@@ -10,14 +10,17 @@ use tandem_cluster_tests::process::assert_same;
 fn ci_one_cluster_takes_snapshots_while_another_deletes_their_bases_and_cleans_up() {
     let rounds = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { 100 } else { 4 };
     let store = Store::new();
-    let (east, west) = (store.node("snapshot-east"), store.node("snapshot-west"));
+    let east = store.node("snapshot-east");
+    let west = store.node("snapshot-west");
     [&east, &west].into_iter().for_each(|node| store.register(node, json!({})));
     create_index(&east, "a", 2, 0);
     snapshot(&east, "s0", "a");
     assert_eq!(west.must(400, "PUT", "/_snapshot/r/s0", None)["error"]["type"], "invalid_snapshot_name_exception");
     for round in 1..=rounds {
         write(&east, "a", round * 10..round * 10 + 10, 1_000);
-        let (name, taken, other) = (format!("s{round}"), AtomicBool::new(false), west.client());
+        let name = format!("s{round}");
+        let taken = AtomicBool::new(false);
+        let other = west.client();
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 assert_eq!(other.json("DELETE", &format!("/_snapshot/r/s{}", round - 1), None).unwrap().0, 200);

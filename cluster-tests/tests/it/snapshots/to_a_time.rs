@@ -26,7 +26,8 @@ pub(super) fn start_archive(node: &TestNode) {
 
 /// Waits until the archive has all that was done so far, and returns a time at which the cluster was so.
 pub(super) fn archived(node: &TestNode) -> i64 {
-    let (now, mut reached) = (wall_millis(), 0);
+    let now = wall_millis();
+    let mut reached = 0;
     eventually(LIMIT, "the archive has caught up", || {
         reached = node.must(200, "GET", ARCHIVE, None)["restorable_to_millis"].as_i64().unwrap_or(0);
         reached > now
@@ -101,12 +102,14 @@ fn ci_a_whole_cluster_comes_back_as_it_was_and_stays_quiet_beside_its_original()
     ] {
         original.must(status, method, target, body.as_ref());
     }
-    let (then, documents) = (archived(&original), original.documents("books"));
+    let then = archived(&original);
+    let documents = original.documents("books");
     write(&original, "books", 300..500, 64);
     original.must(200, "DELETE", USER, None);
     archived(&original);
 
-    let (copy, whole) = (secured("copy"), json!({"at": then, "key": KEY}));
+    let copy = secured("copy");
+    let whole = json!({"at": then, "key": KEY});
     refused(&original, 400, &whole, "only on empty nodes");
     refused(&copy, 400, &json!({"at": then}), "[key]");
     refused(&copy, 400, &json!({"at": then, "key": KEY.replace('A', "E")}), "does not open");
@@ -154,7 +157,8 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
     write(&node, "books", 0..400, 32);
     node.must(200, "PUT", "/books/_alias/shelf", None);
     node.must(200, "PUT", "/_ingest/pipeline/p", Some(&json!({"description": "first", "processors": []})));
-    let (full, all) = (archived(&node), node.documents("books"));
+    let full = archived(&node);
+    let all = node.documents("books");
     delete(&node, "books", 0..390);
     let few = node.documents("books");
     archived(&node);
@@ -213,7 +217,8 @@ fn ci_the_latest_deletion_is_undone_at_once_and_the_others_are_named() {
     archived(&node);
     let listed = node.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None);
     let deletion = listed["events"].as_array().unwrap().iter().find(|event| event["type"] == "index").unwrap_or_else(|| panic!("{listed}"));
-    let (second, advice) = (books(3), format!("give [at] as [{}]", deletion["before"].as_str().unwrap()));
+    let second = books(3);
+    let advice = format!("give [at] as [{}]", deletion["before"].as_str().unwrap());
     refused(&node, 400, &undo, &advice);
 
     node.must(200, "PUT", ARCHIVE, Some(&json!({"interval": "2s"})));
@@ -244,7 +249,8 @@ fn the_repository_moves_only_while_the_archive_is_stopped_and_its_past_is_found_
     start_archive(&node);
     create_index(&node, "books", 1, 0);
     write(&node, "books", 0..5, 32);
-    let (then, documents) = (archived(&node), node.documents("books"));
+    let then = archived(&node);
+    let documents = node.documents("books");
     put(400, json!({"location": "typo"}));
     put(400, json!({"location": "r", "readonly": true}));
     put(200, json!({"location": "./r/", "max_restore_bytes_per_sec": "90mb"}));
@@ -263,12 +269,15 @@ fn ci_a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
     let store = Store::folder();
     let node = node_with_repository(&store, "damage");
     index_with_base(&node, "books", 1, 2_000);
-    let (then, documents) = (archived(&node), node.documents("books"));
+    let then = archived(&node);
+    let documents = node.documents("books");
     node.must(200, "DELETE", ARCHIVE, None);
     let files = files_below(&store.folder.path().join("r/tandem/archive"));
     let of_kind = |kind: &'static str| files.iter().filter(move |path| path.to_string_lossy().contains(kind));
     let largest = |kind: &'static str| of_kind(kind).max_by_key(|path| path.metadata().unwrap().len()).unwrap();
-    let (pack, file, mark) = (largest("/packs/"), largest("/file-"), of_kind("/full/").next_back().unwrap());
+    let pack = largest("/packs/");
+    let file = largest("/file-");
+    let mark = of_kind("/full/").next_back().unwrap();
     let flipped = |path: &Path| {
         let mut bytes = std::fs::read(path).unwrap();
         let middle = bytes.len() / 2;
@@ -279,7 +288,8 @@ fn ci_a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
     // The plan finds the first ones. The others show only when they are read.
     let faults = [(pack, None), (file, None), (pack, Some(vec![0; 9])), (mark, foreign), (pack, flipped(pack)), (file, flipped(file))];
     for (number, (path, bytes)) in faults.into_iter().enumerate() {
-        let (intact, name) = (std::fs::read(path).unwrap(), path.file_name().unwrap().to_str().unwrap());
+        let intact = std::fs::read(path).unwrap();
+        let name = path.file_name().unwrap().to_str().unwrap();
         bytes.map_or_else(|| std::fs::remove_file(path), |bytes| std::fs::write(path, bytes)).unwrap();
         let mut body = as_copy(then, "books", "copy");
         body["index_settings"] = json!({"allocation.max_retries": 1});
@@ -312,7 +322,8 @@ fn nightly_a_restore_outlives_the_cluster_manager_that_began_it() {
     let manager = cluster.manager();
     let begun = cluster.nodes[manager].must(200, "POST", RESTORE, Some(&json!({"at": "latest", "key": KEY})));
     cluster.nodes[manager].kill();
-    let (witness, target) = (&cluster.nodes[(manager + 1) % 3], format!("{ARCHIVE}/_restores/{}", begun["id"].as_str().unwrap()));
+    let witness = &cluster.nodes[(manager + 1) % 3];
+    let target = format!("{ARCHIVE}/_restores/{}", begun["id"].as_str().unwrap());
     eventually(LIMIT, "the restore is done", || {
         if let Ok((200, counted)) = witness.client().json("GET", "/books/_count", None) {
             assert!(counted["count"] == documents.len() || counted["_shards"]["failed"] != 0, "a part passes for the whole: {counted}");

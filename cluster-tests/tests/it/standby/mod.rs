@@ -2,9 +2,9 @@
 
 mod files;
 mod open;
+mod preflights;
 mod secured;
 mod snapshots;
-mod preflights;
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -69,9 +69,11 @@ fn refused(node: &TestNode, status: u16, request: &str, body: &Value, part: &str
 /// Waits until the standby has exactly these members, and every change on the leader waits for it.
 #[track_caller]
 fn protected(leader: &TestNode, standby: &TestNode, members: &[&str]) {
-    let (began, target) = (std::time::Instant::now(), format!("{GROUP}/_status"));
+    let began = std::time::Instant::now();
+    let target = format!("{GROUP}/_status");
     eventually(LIMIT * 2, "the standby is complete", || {
-        let (there, here) = (get(leader, &target).1, get(standby, &target).1);
+        let there = get(leader, &target).1;
+        let here = get(standby, &target).1;
         assert!(began.elapsed() < LIMIT, "the standby is not complete: {there}\n{here}");
         here["status"] == "SYNCING"
             && here["indices"].as_object().is_some_and(|indices| indices.keys().eq(members))

@@ -76,7 +76,8 @@ fn ci_a_standby_has_every_acknowledged_definition_and_gives_them_back_after_a_fa
     let limits = json!({"name": "reports", "resiliency_mode": "soft", "resource_limits": {"cpu": 0.25}});
     put(&east, "/_wlm/workload_group", &limits);
     put(&east, "/_saved_objects/request/mine", &json!({"text": "GET /"}));
-    let (place, workload) = (lifecycle(&east), get(&east, "/_wlm/workload_group"));
+    let place = lifecycle(&east);
+    let workload = get(&east, "/_wlm/workload_group");
     east.kill();
     promote(&west);
     assert_eq!((lifecycle(&west), get(&west, "/_wlm/workload_group")), (place, workload));

@@ -126,7 +126,8 @@ fn failed_request(node: &TestNode) -> Option<String> {
 
 impl World {
     fn start() -> Self {
-        let (folder, archive) = (tempfile::tempdir().unwrap(), TestNode::start(NODE, "archive"));
+        let folder = tempfile::tempdir().unwrap();
+        let archive = TestNode::start(NODE, "archive");
         for name in ["shared", "other"] {
             fs::create_dir(folder.path().join(name)).unwrap();
         }
@@ -143,7 +144,8 @@ impl World {
 
     #[track_caller]
     fn readiness_when(&self, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
-        let (began, mut answer) = (Instant::now(), Value::Null);
+        let began = Instant::now();
+        let mut answer = Value::Null;
         eventually(LIMIT * 2, what, || {
             answer = get(&self.west[0], &format!("{GROUP}/_readiness")).1;
             assert!(began.elapsed() < LIMIT, "waited in vain for {what}: {answer}");
@@ -227,7 +229,9 @@ fn nightly_a_preflight_names_each_thing_that_a_standby_lacks_and_leaves_no_trace
     for (loss, preflight) in LOSSES {
         world.take(loss);
         let names_it = |answer: &Value| {
-            answer["trials"]["failed"].as_array().is_some_and(|all| all.iter().any(|one| preflight.split('|').any(|name| one["trial"] == name)))
+            answer["trials"]["failed"]
+                .as_array()
+                .is_some_and(|all| all.iter().any(|one| preflight.split('|').any(|name| one["trial"] == name)))
         };
         let answer = world.readiness_when(preflight, names_it);
         assert_eq!(answer["ready"], false, "{loss:?}: {answer}");
@@ -293,7 +297,8 @@ fn the_application_works_after_a_takeover_whenever_readiness_said_ready() {
     let number = |name: &str, default: u64| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let round = std::env::var("TANDEM_ROUNDS").unwrap_or_default();
     let seed = number("TRIALS_SEED", round.parse().unwrap_or(1));
-    let (mut random, mut losses) = (Random::scrambled(seed), LOSSES.map(|(loss, _)| loss).to_vec());
+    let mut random = Random::scrambled(seed);
+    let mut losses = LOSSES.map(|(loss, _)| loss).to_vec();
     random.shuffle(&mut losses);
     losses.truncate(number("TRIALS_LOSSES", if round == "full" { u64::MAX } else { 2 }) as usize);
     losses.push(*random.pick(&HARMLESS));

@@ -148,7 +148,8 @@ fn only_an_administrator_makes_a_standby_and_the_leader_cannot_lock_it_or_replic
 
 #[test]
 fn ci_a_standby_is_not_ready_without_its_roles_on_the_leader_or_the_trust_of_a_third_cluster() {
-    let ([mut east, west], archive) = (start(TestNode::secure), TestNode::start_secured(NODE, "archive", &[]));
+    let [mut east, west] = start(TestNode::secure);
+    let archive = TestNode::start_secured(NODE, "archive", &[]);
     let add_archive = |node: &TestNode| {
         let invitation = archive.must(200, "POST", &format!("{API}/remote_clusters/_invite"), Some(&json!({"roles": ["all_access"]})));
         node.must(200, "POST", "/_remote/_add", Some(&json!({"alias": "archive", "seeds": [archive.seed()], "code": invitation["code"]})));
@@ -240,7 +241,8 @@ fn after_a_failover_dashboards_finds_its_tenants_and_channels() {
     let mut group = under(FOLLOWER_ROLE, "east");
     group["pattern"] = json!(".kibana*");
     west.must(200, "PUT", GROUP, Some(&group));
-    let (first, second) = (format!("{BOBS}_1"), format!("{BOBS}_2"));
+    let first = format!("{BOBS}_1");
+    let second = format!("{BOBS}_2");
     protected(&east, &west, &[&first]);
 
     // A migration moves the alias.

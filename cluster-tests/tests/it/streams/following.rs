@@ -7,7 +7,8 @@ use tandem_cluster_tests::process::{TestNode, eventually, level};
 
 #[test]
 fn ci_a_shipper_keeps_writing_to_the_promoted_stream() {
-    let (leader, follower) = (TestNode::start(NODE, "stream-leader"), TestNode::start(NODE, "stream-follower"));
+    let leader = TestNode::start(NODE, "stream-leader");
+    let follower = TestNode::start(NODE, "stream-follower");
     let line = json!({"@timestamp": 1});
     put_stream_template(&leader, 0);
     put_stream_template(&follower, 0);

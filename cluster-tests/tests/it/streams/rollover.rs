@@ -21,7 +21,9 @@ fn ci_no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
     put_stream_template(cluster.any(), 1);
     cluster.any().must(200, "PUT", "/_data_stream/logs", None);
     cluster.any().must(200, "PUT", "/plain-1", Some(&json!({"aliases": {"plain": {"is_write_index": true}}})));
-    let (written, done, began) = (AtomicU64::new(0), AtomicBool::new(false), Instant::now());
+    let written = AtomicU64::new(0);
+    let done = AtomicBool::new(false);
+    let began = Instant::now();
     std::thread::scope(|scope| {
         for node in &cluster.nodes {
             scope.spawn(|| {
@@ -40,7 +42,8 @@ fn ci_no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
         }
         done.store(true, Ordering::SeqCst);
     });
-    let (node, written) = (&cluster.nodes[2], written.into_inner());
+    let node = &cluster.nodes[2];
+    let written = written.into_inner();
     assert_eq!((count(node, "logs"), count(node, "plain")), (written, written));
     assert_eq!(node.must(200, "GET", "/_data_stream/logs", None)["data_streams"][0]["generation"], 4);
 

@@ -12,7 +12,8 @@ const SOON: Duration = Duration::from_secs(15);
 #[test]
 fn ci_silent_streams_are_as_alive_as_their_connection_and_answer_when_asked() {
     let pair = Pair::start("heartbeat", &Shape { more_nodes: 1, settings: json!({"number_of_shards": 8}), ..Shape::default() });
-    let (east, west) = (pair.east.any(), pair.west.any());
+    let east = pair.east.any();
+    let west = pair.west.any();
     west.pause();
     eventually(LIMIT, "the silence is noticed", || part(east, "w")["connected"] == false);
     west.resume();

@@ -7,7 +7,8 @@ use tandem_cluster_tests::process::eventually;
 #[test]
 fn no_response_depends_on_an_unconfirmed_operation() {
     let pair = Pair::start("unconfirmed", &Shape::default());
-    let (east, west) = (pair.east.any(), pair.west.any());
+    let east = pair.east.any();
+    let west = pair.west.any();
     let safe = send(east, "PUT", "/w/_doc/safe", Some(&json!({"new_field": true})));
     assert!(safe.status == 201 && safe.warning.is_none(), "{safe:?}");
     west.must(200, "GET", "/w/_doc/safe", None);
@@ -44,7 +45,8 @@ fn no_response_depends_on_an_unconfirmed_operation() {
 #[test]
 fn a_promoted_follower_keeps_its_old_leader_from_acknowledging_until_a_person_accepts_the_loss() {
     let pair = Pair::start("fenced", &Shape::default());
-    let (east, west) = (pair.east.any(), pair.west.any());
+    let east = pair.east.any();
+    let west = pair.west.any();
     west.must(400, "POST", &format!("{CCR}/w/_stop"), Some(&json!({})));
     let report = pair.promote();
     assert!(report.to_string().contains("\"state\":\"complete\""), "{report}");

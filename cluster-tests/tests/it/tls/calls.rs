@@ -45,7 +45,8 @@ const ROWS: [(&str, Rank, &str); 6] = [
 fn calls() -> Vec<(String, Rank)> {
     let mut calls = Vec::new();
     for file in std::fs::read_dir(crate_path("../proto/proto")).unwrap() {
-        let (mut package, mut service) = (String::new(), String::new());
+        let mut package = String::new();
+        let mut service = String::new();
         for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines() {
             let mut words = line.trim().split([' ', ';', '(']);
             match (words.next(), words.next()) {
@@ -75,7 +76,8 @@ pub(crate) async fn dial(node: &TestNode, own: Option<&Issued>) -> Channel {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
     let connector = TlsConnector::from(Arc::new(tls_config(&node.authority().own().certificate, own).unwrap()));
     let dial = tower::service_fn(move |_: http::Uri| {
-        let (connector, address) = (connector.clone(), address.clone());
+        let connector = connector.clone();
+        let address = address.clone();
         async move {
             let socket = tokio::net::TcpStream::connect(address).await?;
             socket.set_nodelay(true)?;
@@ -108,11 +110,14 @@ fn self_signed_like_a_node() -> Issued {
 
 #[tokio::test]
 async fn ci_each_call_is_open_only_to_its_intended_callers() {
-    let (node, paired) = (TestNode::start_secured(NODE, "called", &[]), TestNode::start_secured(NODE, "paired", &[]));
+    let node = TestNode::start_secured(NODE, "called", &[]);
+    let paired = TestNode::start_secured(NODE, "paired", &[]);
     pair(&node, &paired);
     let [own, theirs] = [&node, &paired].map(|node| node.must(200, "GET", "/", None)["cluster_uuid"].as_str().unwrap().to_owned());
     let of = |authority: &Authority, from: i64| Some(authority.issue_node("called-1", &[], from, HOUR).unwrap());
-    let (now, earlier, unpaired) = (wall_millis(), wall_millis() - 7_200_000, Authority::generate().unwrap());
+    let now = wall_millis();
+    let earlier = wall_millis() - 7_200_000;
+    let unpaired = Authority::generate().unwrap();
     let callers = [
         ("no TLS", Rank::Plain, None, &own),
         ("no certificate", Rank::Stranger, None, &own),

@@ -32,7 +32,8 @@ fn node(folder: &Path, name: &str, more: &[String]) -> TestNode {
 
 #[test]
 fn ci_certificate_files_identify_nodes_and_are_reloaded_on_change() {
-    let (folder, authority) = (tempfile::tempdir().unwrap(), Authority::generate().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let authority = Authority::generate().unwrap();
     let folder = folder.path();
     for (name, host) in [("a", "127.0.0.1"), ("b", "localhost"), ("c", "127.0.0.1")] {
         write(folder, &authority, name, host, 10);

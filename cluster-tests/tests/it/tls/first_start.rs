@@ -130,7 +130,8 @@ fn ci_certificates_renew_themselves_under_load() {
     let cluster = TestCluster::start_secured(NODE, "renewed", 2, &["plugins.security.ssl.generated.lifetime=9s"]);
     let node = cluster.any();
     node.must(200, "PUT", "/load", Some(&json!({"settings": {"number_of_shards": 2}})));
-    let (first, load) = (serial_numbers(node), Load::start(node.client()));
+    let first = serial_numbers(node);
+    let load = Load::start(node.client());
     assert_eq!(first.len(), 4);
     eventually(LIMIT, "each certificate is a new one", || {
         load.goes_on();

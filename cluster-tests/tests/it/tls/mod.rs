@@ -43,7 +43,9 @@ struct Load {
 
 impl Load {
     fn start(client: Client) -> Self {
-        let (client, written, stop) = (Arc::new(Mutex::new(client)), Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+        let client = Arc::new(Mutex::new(client));
+        let written = Arc::new(AtomicUsize::new(0));
+        let stop = Arc::new(AtomicBool::new(false));
         let shared = (Arc::clone(&client), Arc::clone(&written), Arc::clone(&stop));
         let thread = std::thread::spawn(move || {
             let (client, written, stop) = shared;

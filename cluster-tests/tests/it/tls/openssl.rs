@@ -78,7 +78,8 @@ impl Pki {
         let config = tls_config(Some(self.read(&format!("{trusted}.pem")).as_bytes())).unwrap();
         let mut client = ClientConnection::new(Arc::new(config), host.try_into().unwrap()).unwrap();
         while client.is_handshaking() {
-            let (mut there, mut back) = (Vec::new(), Vec::new());
+            let mut there = Vec::new();
+            let mut back = Vec::new();
             while client.wants_write() {
                 client.write_tls(&mut there).unwrap();
             }
@@ -105,7 +106,8 @@ impl Pki {
 // Needs OpenSSL 3.
 #[test]
 fn ci_a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further() {
-    let (pki, host) = (Pki::new(), "-subj /CN=store -addext subjectAltName=DNS:store.test");
+    let pki = Pki::new();
+    let host = "-subj /CN=store -addext subjectAltName=DNS:store.test";
     pki.self_signed("own", host);
     pki.self_signed("twin", host);
     pki.self_signed("nameless", "-subj /CN=store.test");
@@ -211,7 +213,8 @@ fn ci_nodes_without_a_subject_are_known_by_their_dns_names() {
 // Needs OpenSSL 3.
 #[test]
 fn ci_nodes_share_a_self_signed_certificate_and_a_bad_one_is_explained() {
-    let (pki, host) = (Pki::new(), "-subj /CN=search -addext subjectAltName=IP:127.0.0.1");
+    let pki = Pki::new();
+    let host = "-subj /CN=search -addext subjectAltName=IP:127.0.0.1";
     pki.self_signed("shared", host);
     let mut first = pki.node("shared", "shared", &[]);
     first.restart();

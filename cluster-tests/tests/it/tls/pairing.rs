@@ -24,7 +24,8 @@ fn ci_a_code_pairs_two_clusters_once_and_for_both_directions() {
     let add = |node: &TestNode, code: &str| remote(node, &["add", "leader", &east.seed(), "--code", code]);
     assert!(remote(&west, &["add", "leader", &east.seed()]).unwrap_err().contains("needs a pairing code"));
 
-    let (code, expired) = (remote(&east, &["invite"]).unwrap(), remote(&east, &["invite", "--valid-for", "1ms"]).unwrap());
+    let code = remote(&east, &["invite"]).unwrap();
+    let expired = remote(&east, &["invite", "--valid-for", "1ms"]).unwrap();
     for wrong in ["00000-00000-00000-00000", expired.as_str()] {
         assert!(add(&west, wrong).unwrap_err().contains("wrong, used or expired"));
     }

@@ -12,8 +12,8 @@ fn ci_security_is_turned_on_node_by_node_under_load() {
     cluster.any().must(200, "PUT", "/load", Some(&json!({"settings": {"number_of_shards": 2}})));
     cluster.wait_for_green();
     assert!(cluster.any().must(200, "GET", "/_cluster/health", None).get("tls").is_none());
-    let (load, end) =
-        (Load::start(cluster.any().client()), json!({"persistent": {"plugins.security_config.ssl_dual_mode_enabled": false}}));
+    let load = Load::start(cluster.any().client());
+    let end = json!({"persistent": {"plugins.security_config.ssl_dual_mode_enabled": false}});
     for number in 0..3 {
         load.move_to(cluster.nodes[(number + 1) % 3].client());
         load.goes_on();

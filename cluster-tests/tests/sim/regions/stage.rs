@@ -73,7 +73,8 @@ fn run_here(
     let threads = Threads::new(trace.clone());
     let mut simulation = Simulation::start(layout, folder);
     let addresses: Vec<Addresses> = (0..count).map(|number| simulation.addresses(&threads, number)).collect();
-    let (clock, served) = (RunClock::through(threads.clock()), threads.clone());
+    let clock = RunClock::through(threads.clock());
+    let served = threads.clone();
     simulation.sim.client("clients", async move {
         served.serve_fresh();
         std::future::pending().await
@@ -119,8 +120,11 @@ impl Simulation {
             .enable_random_order()
             .build();
         let nodes = Region::STAGED.map(|region| start_nodes(&mut sim, folder, region, region.name(), layout.nodes[region as usize]));
-        let (distance, random) = (Duration::from_millis(layout.distance_millis), Random::new(layout.seed ^ 0x5eed));
-        let (copies, clones, folder) = (BTreeMap::new(), Vec::new(), folder.to_owned());
+        let distance = Duration::from_millis(layout.distance_millis);
+        let random = Random::new(layout.seed ^ 0x5eed);
+        let copies = BTreeMap::new();
+        let clones = Vec::new();
+        let folder = folder.to_owned();
         let mut simulation = Self { sim, nodes, conditions: Default::default(), copies, clones, folder, distance, tick, random };
         simulation.heal();
         simulation
@@ -204,7 +208,8 @@ impl Simulation {
     }
 
     fn start_clone(&mut self, region: Region) {
-        let (copies, prefix) = (&self.copies[&region], format!("clone{}", self.clones.len()));
+        let copies = &self.copies[&region];
+        let prefix = format!("clone{}", self.clones.len());
         let mut nodes = start_nodes(&mut self.sim, &self.folder, region, &prefix, copies.len());
         for (node, copy) in nodes.iter_mut().zip(copies) {
             node.put_back(&mut self.sim, copy);

@@ -16,7 +16,9 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
     indices: &[Arc<IndexMetadata>],
     request: &(dyn Fn(IndexUuid, u32) -> R + Sync),
 ) -> ShardsHeader {
-    let (mut total, mut copies, mut asked) = (0, Vec::new(), Vec::new());
+    let mut total = 0;
+    let mut copies = Vec::new();
+    let mut asked = Vec::new();
     for index in indices {
         for (shard, routing) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in routing.iter().filter(|copy| !copy.is_target()) {

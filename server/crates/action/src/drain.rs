@@ -69,7 +69,8 @@ impl Drain {
 
     /// Records a readiness probe. Returns whether the node is stopping.
     pub fn probe(&self) -> bool {
-        let (now, mut traffic) = (clock::now(), self.0.lock());
+        let now = clock::now();
+        let mut traffic = self.0.lock();
         let interval = traffic.last_probe.replace(now).map(|before| now.saturating_duration_since(before));
         traffic.probe_due = interval.map(|interval| now + 2 * interval.min(PROBE_INTERVAL_MAX));
         traffic.stopping_since.is_some()
@@ -87,7 +88,8 @@ impl Drain {
     }
 
     fn is_finished(&self, delay: Duration) -> bool {
-        let (now, traffic) = (clock::now(), *self.0.lock());
+        let now = clock::now();
+        let traffic = *self.0.lock();
         let is_within = |at: Option<Instant>, time: Duration| at.is_some_and(|at| now < at + time);
         let is_probed = is_within(traffic.last_probe, PROBE_INTERVAL_MAX);
         let awaits_probe = traffic.last_probe < traffic.stopping_since && is_within(traffic.probe_due, Duration::ZERO);

@@ -18,6 +18,7 @@ pub mod ingest;
 pub mod memory;
 pub mod monitor;
 pub mod notifications;
+pub mod preflights;
 pub mod read;
 pub mod reindex;
 pub mod requests;
@@ -27,7 +28,6 @@ pub mod snapshots;
 pub mod streams;
 pub mod task_manager;
 pub mod tenants;
-pub mod preflights;
 pub mod vectors;
 pub mod workflow;
 pub mod write;
@@ -178,7 +178,9 @@ impl ShardsHeader {
             self.successful += 1;
             return;
         };
-        let (index, node, reason) = (index.to_owned(), Some(node.to_string()), Box::new(error.clone()));
+        let index = index.to_owned();
+        let node = Some(node.to_string());
+        let reason = Box::new(error.clone());
         self.failed += 1;
         self.failures.push(tandem_common::error::ShardFailure { shard, index, node, reason });
     }

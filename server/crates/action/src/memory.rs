@@ -114,7 +114,8 @@ impl Services {
 
     /// Returns a new budget for a request of a client.
     pub fn budget(&self) -> Budget {
-        let (memory, total) = (&self.memory, self.heap_limit());
+        let memory = &self.memory;
+        let total = self.heap_limit();
         Budget::new(Limits { total, resident: resident_limit(total, memory.total), ..memory.budget_limits })
     }
 
@@ -233,7 +234,8 @@ fn circuit_breaking(excess: Excess) -> Error {
 }
 
 fn rejected(excess: Excess, bytes: u64) -> Error {
-    let (used, limit) = (excess.wanted.saturating_sub(bytes), excess.limit);
+    let used = excess.wanted.saturating_sub(bytes);
+    let limit = excess.limit;
     let reason = format!(
         "rejected execution of coordinating operation [coordinating_and_primary_bytes={used}, replica_bytes=0, all_bytes={used}, \
          coordinating_operation_bytes={bytes}, max_coordinating_and_primary_bytes={limit}]"

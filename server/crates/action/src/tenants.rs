@@ -78,7 +78,8 @@ pub(crate) fn is_selected(services: &Services, context: &Context, name: &str) ->
 
 /// Creates the first index of the tenant whose alias the request names, under the lowest free number.
 pub(crate) async fn create_index(services: &Services, context: &Context, request: &CreateIndexRequest) -> Result<CreateIndexResponse> {
-    let (state, alias) = (services.cluster.state(), request.index.as_str());
+    let state = services.cluster.state();
+    let alias = request.index.as_str();
     let exists = |state: &ClusterState| {
         let index = state.indices.get(alias).or_else(|| state.alias(alias).pop())?;
         Some(Error::ResourceAlreadyExists { index: alias.to_owned(), uuid: index.uuid.clone() })

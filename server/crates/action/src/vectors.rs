@@ -37,7 +37,9 @@ pub enum VectorOrder {
 
 impl VectorOrder {
     pub(crate) async fn carry_out(self, services: &Services, context: &Context, key: ShardKey) -> Result<()> {
-        let (indices, cluster, own) = (Arc::clone(&services.indices), services.cluster.clone(), context.clone());
+        let indices = Arc::clone(&services.indices);
+        let cluster = services.cluster.clone();
+        let own = context.clone();
         // The copy is looked up in its turn, so that a warm-up in the queue keeps neither a closed copy nor merged segments.
         let work = async move {
             let waiting = own.within(own.remaining().min(DEFAULT_TIMEOUT));
@@ -101,7 +103,8 @@ pub struct VectorStats {
 
 impl VectorStats {
     pub(crate) fn of_node(services: &Services) -> Self {
-        let (state, mut open) = (services.cluster.state(), BTreeMap::<String, (u64, u64)>::new());
+        let state = services.cluster.state();
+        let mut open = BTreeMap::<String, (u64, u64)>::new();
         let uuids: Vec<_> = state.indices.values().filter(|index| INDEX_KNN.get(&index.settings)).map(|index| index.uuid.clone()).collect();
         for (_, copy) in services.indices.open_copies(&uuids) {
             for bytes in copy.searcher().open_vector_bytes() {
@@ -171,7 +174,8 @@ mod tests {
         let tasks = Tasks::new();
         let (begin, mut begun) = tokio::sync::mpsc::unbounded_channel();
         let abandon = |name: &'static str| {
-            let (begin, (end, ended)) = (begin.clone(), oneshot::channel::<()>());
+            let begin = begin.clone();
+            let (end, ended) = oneshot::channel::<()>();
             let warm = async move {
                 begin.send(name).unwrap();
                 drop(ended.await);

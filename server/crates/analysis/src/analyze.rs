@@ -174,7 +174,9 @@ impl AnalyzerRegistry {
 
 /// Returns the concatenated tokens of all texts.
 fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<Vec<Token>> {
-    let (mut tokens, mut next_position, mut offset) = (Vec::new(), 0, 0);
+    let mut tokens = Vec::new();
+    let mut next_position = 0;
+    let mut offset = 0;
     for text in &request.texts {
         budget::spend(1 + analyzer.filters.len());
         let mut chain = Chain::new(analyzer, text, true);

@@ -37,7 +37,9 @@ impl Analyzer {
     pub fn tokens(&self, text: &str) -> Vec<Token> {
         let mut chain = Chain::new(self, text, true);
         let mut bytes = ByteOffsets { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
-        let (mut word, mut tokens, mut next_position) = (Word::spare(), Vec::new(), 0);
+        let mut word = Word::spare();
+        let mut tokens = Vec::new();
+        let mut next_position = 0;
         while chain.next(&mut word) {
             budget::spend(1 + word.text.len() / 64);
             next_position += word.increment;

@@ -213,7 +213,8 @@ impl<'t> Chain<'t> {
     /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter reads them.
     pub(crate) fn new(analyzer: &'t Analyzer, text: &'t str, with_offsets: bool) -> Chain<'t> {
         let passes = Passes::for_bytes(text.len()).and_one_token(analyzer.filters.len());
-        let (original, mut text) = (text.len(), Cow::Borrowed(text));
+        let original = text.len();
+        let mut text = Cow::Borrowed(text);
         let mut corrections = Vec::new();
         for filter in &analyzer.char_filters {
             budget::spend(1 + text.len() / 16);
@@ -280,7 +281,10 @@ impl Feed for Ready {
 /// Runs tokens through filters. Returns the resulting tokens and the trailing position gap.
 pub(crate) fn run(filters: &[Filter], words: Vec<Word>) -> (Vec<Word>, usize) {
     let mut ready = Ready { end: words.last().map_or(0, |word| word.end), words: words.into_iter() };
-    let (mut stages, mut trailing, mut out, mut word) = (Stage::start(filters), 0, Vec::new(), Word::default());
+    let mut stages = Stage::start(filters);
+    let mut trailing = 0;
+    let mut out = Vec::new();
+    let mut word = Word::default();
     while pull(&mut ready, &mut stages, &mut word, &mut trailing) {
         passes::take(word.text.len());
         out.push(std::mem::take(&mut word));

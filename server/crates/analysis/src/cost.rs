@@ -78,7 +78,8 @@ impl AnalyzerRegistry {
         if self.settings().is_empty() && bytes as f64 * BUILT_IN_GROWTH * (LISTED_TOKEN_BYTES as f64) < tried_from {
             return Ok(());
         }
-        let (mut memory, mut passes) = (0.0, 0.0);
+        let mut memory = 0.0;
+        let mut passes = 0.0;
         for (worst, filters) in texts(parsed).filter_map(|(number, text)| self.worst_cost(mapping.leaf(number)?, text.len())) {
             memory += worst;
             passes += worst / LISTED_TOKEN_BYTES as f64 * filters as f64;
@@ -108,7 +109,9 @@ impl AnalyzerRegistry {
     fn try_analysis(&self, mapping: &Mapping, parsed: &ParsedDocument, mut passes: Passes) -> Result<()> {
         let mut counts: HashMap<u32, usize> = HashMap::new();
         texts(parsed).for_each(|(number, _)| *counts.entry(number).or_default() += 1);
-        let (mut cost, mut allowed, mut word) = (0, STEP_BYTES, Word::default());
+        let mut cost = 0;
+        let mut allowed = STEP_BYTES;
+        let mut word = Word::default();
         for (number, text) in texts(parsed) {
             let Some(leaf) = mapping.leaf(number) else { continue };
             let Some(analyzer) = self.typed(&leaf.options().analyzer).map(Arc::new).or_else(|| self.index_analyzer(leaf)) else { continue };

@@ -332,7 +332,9 @@ fn synonyms(settings: &SynonymSettings, before: Before<'_>, rule: TokenRule) -> 
 }
 
 fn words_of(analyzer: &Analyzer, text: &str) -> Vec<Word> {
-    let (mut chain, mut words, mut word) = (Chain::new(analyzer, text, false), Vec::new(), Word::default());
+    let mut chain = Chain::new(analyzer, text, false);
+    let mut words = Vec::new();
+    let mut word = Word::default();
     while chain.next(&mut word) {
         words.push(std::mem::take(&mut word));
     }

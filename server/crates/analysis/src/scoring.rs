@@ -146,7 +146,8 @@ pub struct WordStatistics {
 impl WordStatistics {
     /// Takes the field's document count, the document frequency, the total term frequency and the field's token count.
     pub fn new(documents: u64, frequency: u64, occurrences: u64, tokens: u64) -> Self {
-        let (documents, frequency) = (documents as f64, frequency as f64);
+        let documents = documents as f64;
+        let frequency = frequency as f64;
         let rarity = (1.0 + ((documents - frequency).max(0.0) + 0.5) / (frequency + 0.5)).ln();
         WordStatistics { documents, frequency, occurrences: (occurrences as f64).max(frequency), tokens: tokens as f64, rarity }
     }
@@ -194,7 +195,8 @@ impl Model {
     pub fn score(&self, word: &WordStatistics, frequency: f64, length: f64) -> f64 {
         match *self {
             Model::Bm25 { k1, b, factor } => {
-                let (k1, b) = (f64::from(k1), f64::from(b));
+                let k1 = f64::from(k1);
+                let b = f64::from(b);
                 let damping = k1 * (1.0 - b + b * length / word.average_length());
                 f64::from(factor) * word.rarity * frequency / (frequency + damping)
             }
@@ -220,12 +222,14 @@ impl Model {
 impl BasicModel {
     /// The information content of a frequency, divided by `1 + frequency`, which is the factor that all after effects share.
     fn score(self, word: &WordStatistics, frequency: f64) -> f64 {
-        let (documents, occurrences) = (word.documents, word.occurrences);
+        let documents = word.documents;
+        let occurrences = word.occurrences;
         let by_texts = |texts: f64| ((documents + 1.0) / (texts + 0.5)).log2();
         let each = match self {
             BasicModel::G => {
                 let part = (occurrences + 1.0) / (documents + occurrences + 1.0);
-                let (once, each) = ((part + 1.0).log2(), ((1.0 + part) / part).log2());
+                let once = (part + 1.0).log2();
+                let each = ((1.0 + part) / part).log2();
                 return (once + each * frequency) / (1.0 + frequency);
             }
             BasicModel::If => (1.0 + (documents + 1.0) / (occurrences + 0.5)).log2(),

@@ -172,7 +172,8 @@ impl<'s> Section<'s> {
     }
 
     fn bm25(&self, model: fn(f32, f32) -> Model) -> Result<Model> {
-        let (k1, b) = (self.number("k1", 1.2)?, self.number("b", 0.75)?);
+        let k1 = self.number("k1", 1.2)?;
+        let b = self.number("b", 0.75)?;
         check_size("k1", k1)?;
         if !(0.0..=1.0).contains(&b) {
             return refused(format!("illegal b value: {}, must be between 0 and 1", shown(b)));

@@ -30,7 +30,8 @@ pub fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
 
 /// Returns the reason of an error object, followed by the reason of its cause unless that is already included.
 pub fn reason(error: &Value) -> String {
-    let (own, cause) = (error.as_str().unwrap_or_else(|| text(&error["reason"])), text(&error["caused_by"]["reason"]));
+    let own = error.as_str().unwrap_or_else(|| text(&error["reason"]));
+    let cause = text(&error["caused_by"]["reason"]);
     if error["type"] == "connect_transport_exception" && !cause.is_empty() {
         // This error's own reason holds only the address and the name of a Java class, so use the cause.
         return cause.replace(": /", ": ");

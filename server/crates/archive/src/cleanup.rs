@@ -213,8 +213,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_timeline_descends_from_its_ancestors_and_from_the_one_that_its_cluster_was_restored_from() {
-        let (folder, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (mut node, mut settings) = (Settings::new(), Settings::new());
+        let folder = tempfile::tempdir().unwrap();
+        let data = tempfile::tempdir().unwrap();
+        let mut node = Settings::new();
+        let mut settings = Settings::new();
         node.set("path.repo", folder.path().to_str().unwrap()).set("path.data", data.path().to_str().unwrap());
         settings.set("location", "vault");
         let metadata = RepositoryMetadata { kind: "fs".into(), settings };
@@ -222,7 +224,8 @@ mod tests {
         repository.create(None).await.unwrap();
         let store = |id: &str| TimelineStore { repository: Arc::clone(&repository), timeline: id.into() };
 
-        let (copy, failover) = (Some(("original", Succession::Copy)), Some(("restored", Succession::Failover)));
+        let copy = Some(("original", Succession::Copy));
+        let failover = Some(("restored", Succession::Failover));
         for (id, parent) in [("original", None), ("unrelated", None), ("restored", copy), ("promoted", failover)] {
             let record = Timeline {
                 id: id.into(),

@@ -83,7 +83,8 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let state = services.cluster.read_index(context).await?;
     state.refuse_on_standby("the archive")?;
     let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
-    let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());
+    let key = known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?;
+    let is_made = known.is_none();
     let settings = settings_of(&state, &request, key.text())?;
     let was_encrypted = state.archive.config.as_ref().is_some_and(|config| config.encrypt);
     let repository = services.repositories.get(&state, &settings.repository).await?;
@@ -220,6 +221,7 @@ fn check_range(name: &str, time: Duration, range: &RangeInclusive<Duration>) -> 
     if range.contains(&time) {
         return Ok(());
     }
-    let (least, most) = (format_time(*range.start()), format_time(*range.end()));
+    let least = format_time(*range.start());
+    let most = format_time(*range.end());
     Err(Error::illegal_argument(format!("[{name}] must be between [{least}] and [{most}], but was [{}]", format_time(time))))
 }

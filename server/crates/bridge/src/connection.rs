@@ -277,7 +277,8 @@ impl Connection {
     /// As [`Self::send`] and [`Reply::json`].
     #[tandem_common::boxed]
     pub async fn json(&self, method: Method, target: &str, body: Option<&Value>) -> Result<Value> {
-        let (body, mut retries) = (body.map_or(Body::None, Body::from), 0..self.1);
+        let body = body.map_or(Body::None, Body::from);
+        let mut retries = 0..self.1;
         let attempt = || async { self.send(method.clone(), target, body.clone()).await?.json::<Value>() };
         let is_busy = |error: &Error| {
             error.is_status()
@@ -357,7 +358,8 @@ impl Open {
     fn new(alias: &str, node: &Settings, folder: &Path) -> Result<Self> {
         let text = |setting: &Setting<String>| setting.explicit_for(alias, node).filter(|text| !text.is_empty());
         let read = |path: String| fs::read(&folder.join(path)).map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned());
-        let (password, token) = (text(&REST_PASSWORD_FILE).map(read).transpose()?, text(&REST_TOKEN_FILE).map(read).transpose()?);
+        let password = text(&REST_PASSWORD_FILE).map(read).transpose()?;
+        let token = text(&REST_TOKEN_FILE).map(read).transpose()?;
         let scheme = text(&REST_TOKEN_TYPE).unwrap_or_else(|| REST_TOKEN_TYPE.default_value());
         let files = TlsFiles {
             authorities: REST_AUTHORITIES.explicit_for(alias, node).unwrap_or_default(),

@@ -32,9 +32,12 @@ struct Repaired {
 
 impl Repaired {
     fn of(body: &[u8]) -> Self {
-        let (mut text, mut ids, mut rest) = (Vec::with_capacity(body.len()), Vec::new(), body);
+        let mut text = Vec::with_capacity(body.len());
+        let mut ids = Vec::new();
+        let mut rest = body;
         // The second is the depth of the object whose `_source` is being read.
-        let (mut depth, mut owner) = (0_usize, None::<usize>);
+        let mut depth = 0_usize;
+        let mut owner = None::<usize>;
         while let Some(first) = rest.first() {
             let length = match rest {
                 [b'"', ..] => {

@@ -85,7 +85,8 @@ impl Streams {
     /// would make it the write index. Pure.
     pub(super) fn renamed(&self, version: ServerVersion, patterns: &[String]) -> Renamed {
         let mut renamed = Renamed::default();
-        let (mut taken, mut others) = (BTreeMap::<&str, Vec<u64>>::new(), Vec::new());
+        let mut taken = BTreeMap::<&str, Vec<u64>>::new();
+        let mut others = Vec::new();
         for (there, stream) in &self.0 {
             let undated = backing::undated(version, there);
             match split_backing_name(undated.as_deref().unwrap_or(there)) {

@@ -180,7 +180,9 @@ fn secure(folders: &[Folder], output: Output) -> Result<()> {
         folder.store(&authority)?;
     }
     let (certificate, password) = folders.first().map(|first| (first.authority_file(), first.password_file())).unwrap_or_default();
-    let (certificate, fingerprint, password) = (certificate.display().to_string(), authority.fingerprint(), password.display().to_string());
+    let certificate = certificate.display().to_string();
+    let fingerprint = authority.fingerprint();
+    let password = password.display().to_string();
     match output {
         Output::Text => say(format!("authority  {certificate}\nSHA-256    {fingerprint}\npassword   {password}\n").as_bytes()),
         Output::Json => print_json(&json!({"secured": true, "authority": certificate, "sha256": fingerprint, "password_file": password})),

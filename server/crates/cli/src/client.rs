@@ -146,7 +146,8 @@ async fn round_trip(stream: impl AsyncRead + AsyncWrite, request: http::Request<
         None => broken(),
     };
     // A server may reject a body before reading it. hyper would give up at the broken pipe and lose the response, so it writes to a queue.
-    let ((reader, mut writer), (queue, mut queued)) = (io::split(stream), io::duplex(QUEUE_BYTES));
+    let (reader, mut writer) = io::split(stream);
+    let (queue, mut queued) = io::duplex(QUEUE_BYTES);
     let (mut sender, connection) = http1::handshake(TokioIo::new(io::join(reader.take(ANSWER_BYTES_MAX), queue))).await.map_err(failed)?;
     let response = sender.send_request(request);
     let receive = async {

@@ -86,7 +86,8 @@ struct Hit {
 }
 
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let (api, path) = (arguments.target.api()?, arguments.file.as_deref().filter(|path| *path != Path::new("-")));
+    let api = arguments.target.api()?;
+    let path = arguments.file.as_deref().filter(|path| *path != Path::new("-"));
     let mut scroll_id = None;
     let exported = match path {
         Some(path) => {
@@ -163,7 +164,8 @@ async fn export(
     scroll_id: &mut Option<String>,
     write: &mut dyn FnMut(&[u8]) -> io::Result<()>,
 ) -> Result<u64> {
-    let (index, size) = (segment(&arguments.index), arguments.page_size);
+    let index = segment(&arguments.index);
+    let size = arguments.page_size;
     let mut header = header_of(api, arguments).await?;
     // A user who may only read gets what any search would find.
     let _ = api.call("POST", &format!("/{index}/_refresh"), None).await;
@@ -175,7 +177,8 @@ async fn export(
     }
     header.documents = number(&page.hits.total["value"]);
     write(header.line().as_bytes())?;
-    let (mut progress, mut count) = (Progress::new("exporting"), 0);
+    let mut progress = Progress::new("exporting");
+    let mut count = 0;
     while !page.hits.hits.is_empty() {
         write(page.hits.hits.iter().map(line_of).collect::<Result<String>>()?.as_bytes())?;
         count += page.hits.hits.len() as u64;
@@ -201,7 +204,8 @@ async fn header_of(api: &Api, arguments: &Arguments) -> Result<ExportHeader> {
     };
     let mappings = read("mapping", format!("/{index}/_mapping")).await?;
     let settings = read("settings", format!("/{index}/_settings?flat_settings=true")).await?;
-    let (mut header, mut indices) = (ExportHeader::default(), entries(&mappings).collect::<Vec<_>>());
+    let mut header = ExportHeader::default();
+    let mut indices = entries(&mappings).collect::<Vec<_>>();
     header.lacks_mapping = mappings.is_null();
     indices.sort_by_key(|(name, _)| *name);
     for (name, found) in indices.into_iter().rev() {
@@ -225,8 +229,8 @@ async fn fetch(api: &Api, path: &str, body: Vec<u8>, scroll_id: &mut Option<Stri
     })?;
     let mut page: Page = serde_json::from_slice(&response.body).map_err(|_| Error::parse("the answer is not that of a search"))?;
     *scroll_id = page.scroll_id.take().or_else(|| scroll_id.take());
-    let (missing, failure) =
-        (number(&page.shards["total"]).saturating_sub(number(&page.shards["successful"])), &page.shards["failures"][0]);
+    let missing = number(&page.shards["total"]).saturating_sub(number(&page.shards["successful"]));
+    let failure = &page.shards["failures"][0];
     match missing {
         0 if page.timed_out => Err(incomplete("the search has timed out")),
         0 => Ok(page),

@@ -90,7 +90,8 @@ async fn ask_ready(arguments: &Arguments) -> Result<Answer> {
     let (url, access) = arguments.target.resolve()?;
     let request = Request { method: "GET".to_owned(), url, path: "/_health/ready".to_owned(), ..Request::default() };
     let response = send(&request, &Access { authorization: None, ..access }, ONE_WAIT_MAX).await?;
-    let (line, body) = (format!("{}\n", String::from_utf8_lossy(&response.body)), serde_json::from_slice(&response.body));
+    let line = format!("{}\n", String::from_utf8_lossy(&response.body));
+    let body = serde_json::from_slice(&response.body);
     Ok(((response.status == 200).then_some(Status::Green), line, body.unwrap_or_default()))
 }
 

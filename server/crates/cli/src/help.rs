@@ -23,7 +23,8 @@ const TASKS: [(&str, &[&str]); 6] = [
 /// Lists the commands by task. clap has no headings for commands, so the list is part of the template.
 pub(crate) fn with_commands_by_task(root: Command) -> Command {
     let styles = root.get_styles();
-    let (header, literal) = (styles.get_header(), styles.get_literal());
+    let header = styles.get_header();
+    let literal = styles.get_literal();
     let width = root.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
 
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();

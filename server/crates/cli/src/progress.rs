@@ -106,7 +106,8 @@ impl Drop for Progress {
 
 /// Shows the elapsed time while it waits for work that reports no progress.
 pub(crate) async fn during<T>(label: &str, work: impl Future<Output = T>) -> T {
-    let (mut progress, mut work) = (Progress::new(label), pin!(work));
+    let mut progress = Progress::new(label);
+    let mut work = pin!(work);
     loop {
         match clock::timeout(POLL_INTERVAL, work.as_mut()).await {
             Some(outcome) => return outcome,

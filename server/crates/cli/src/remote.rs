@@ -92,7 +92,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         }
         Verb::Add(arguments) => add(arguments, output).await?,
         Verb::List(target) => {
-            let (remotes, mut page) = (info(&target.api()?).await?, Page::default());
+            let remotes = info(&target.api()?).await?;
+            let mut page = Page::default();
             add_table(&mut page, &remotes);
             if entries(&remotes).next().is_none() {
                 page.line("This cluster has no connections. To make one: tandem remote add ALIAS HOST:9300");
@@ -168,7 +169,8 @@ async fn test(api: &Api, aliases: &[String], output: Output) -> Result<ExitCode>
     if let Some(alias) = aliases.iter().find(|alias| remotes[alias.as_str()].is_null()) {
         return Err(unknown(alias, &remotes));
     }
-    let (mut page, mut tested) = (Page::default(), Map::new());
+    let mut page = Page::default();
+    let mut tested = Map::new();
     for (alias, remote) in entries(&remotes).filter(|(alias, _)| aliases.is_empty() || aliases.iter().any(|asked| asked == alias)) {
         if remote["connected"] == true {
             page.toned(Tone::Good, &format!("{alias} answers in {}", round_trip(remote)));
@@ -190,11 +192,13 @@ async fn test(api: &Api, aliases: &[String], output: Output) -> Result<ExitCode>
 }
 
 async fn remove(api: &Api, alias: &str, consent: &Consent, output: Output) -> Result<()> {
-    let (settings, prefix) = (api.get("/_cluster/settings?flat_settings=true").await?, format!("cluster.remote.{alias}."));
+    let settings = api.get("/_cluster/settings?flat_settings=true").await?;
+    let prefix = format!("cluster.remote.{alias}.");
     let keys = |kind: &str| -> Map<String, Value> {
         entries(&settings[kind]).filter(|(key, _)| key.starts_with(&prefix)).map(|(key, _)| (key.to_owned(), Value::Null)).collect()
     };
-    let (persistent, transient) = (keys("persistent"), keys("transient"));
+    let persistent = keys("persistent");
+    let transient = keys("transient");
     if persistent.is_empty() && transient.is_empty() || alias.contains('.') {
         let remotes = info(api).await?;
         let in_file = || Error::illegal_argument(format!("[{alias}] is set in the configuration of the nodes; remove it there"));

@@ -106,7 +106,8 @@ fn headline(health: &Value, totals: &Value) -> String {
     let nodes = counted(number(&health["number_of_nodes"]), "node");
     let mut line = format!("{} is {}: {nodes}", text(&health["cluster_name"]), text(&health["status"]));
     if !totals.is_null() {
-        let (indices, documents) = (counted(number(&totals["count"]), "index"), counted(number(&totals["documents"]), "document"));
+        let indices = counted(number(&totals["count"]), "index");
+        let documents = counted(number(&totals["documents"]), "document");
         line.push_str(&format!(", {indices}, {documents}, {}", format_bytes(number(&totals["bytes"]))));
     }
     line

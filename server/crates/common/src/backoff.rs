@@ -83,7 +83,8 @@ mod tests {
     #[tokio::test]
     async fn retry_ends_at_a_success_or_a_declined_error() {
         for (outcomes, last) in [([Err(1), Err(1), Ok(7)], Ok(7)), ([Err(1), Err(2), Ok(7)], Err(2))] {
-            let (backoff, mut outcomes) = (Backoff::constant(Duration::ZERO), outcomes.into_iter());
+            let backoff = Backoff::constant(Duration::ZERO);
+            let mut outcomes = outcomes.into_iter();
             assert_eq!(retry(backoff, || ready(outcomes.next().unwrap()), |error| *error == 1).await, last);
         }
     }

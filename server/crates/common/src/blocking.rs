@@ -140,7 +140,8 @@ fn budgeted(lane: Lane, waiting: Option<&Waiting>, work: Work) -> Work {
         let budget = if lane == Lane::Short { Budget::for_pool(None) } else { Budget::default() };
         return Box::new(move || budget.enter(work));
     };
-    let (budget, stopped) = (Budget::for_pool(Some(Arc::clone(&waiting.abandoned))), Arc::clone(&waiting.stopped));
+    let budget = Budget::for_pool(Some(Arc::clone(&waiting.abandoned)));
+    let stopped = Arc::clone(&waiting.stopped);
     let work = move || {
         work();
         Ok(())

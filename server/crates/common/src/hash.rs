@@ -37,7 +37,8 @@ pub fn murmur3_128(bytes: &[u8]) -> (u64, u64) {
         word.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
         u64::from_le_bytes(word)
     };
-    let (mut first, mut second) = (0_u64, 0_u64);
+    let mut first = 0_u64;
+    let mut second = 0_u64;
     let (blocks, rest) = bytes.as_chunks::<16>();
     for block in blocks {
         let (low, high) = block.split_at(8);

@@ -19,7 +19,8 @@ pub fn join_in_batches<F: Future<Output: Send> + Send>(
 }
 
 async fn in_batches<F: Future<Output: Send> + Send>(size: usize, futures: Vec<F>) -> Vec<F::Output> {
-    let (mut outputs, mut left) = (Vec::with_capacity(futures.len()), futures.into_iter());
+    let mut outputs = Vec::with_capacity(futures.len());
+    let mut left = futures.into_iter();
     while !left.as_slice().is_empty() {
         let batch: Vec<F> = left.by_ref().take(size.max(1)).collect();
         outputs.extend(all(batch).await);

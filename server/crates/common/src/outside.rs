@@ -101,9 +101,11 @@ mod tests {
     #[tokio::test]
     async fn a_target_that_hangs_holds_only_its_own_threads() {
         static CALLS: Outside = Outside::new("test", 3, 2);
-        let (mut releases, (began, beginnings)) = (Vec::new(), mpsc::channel());
+        let mut releases = Vec::new();
+        let (began, beginnings) = mpsc::channel();
         for _ in 0..5 {
-            let ((release, held), began) = (mpsc::channel::<()>(), began.clone());
+            let (release, held) = mpsc::channel::<()>();
+            let began = began.clone();
             releases.push(release);
             let late = CALLS.run("hung", Duration::ZERO, move || (began.send(()), held.recv())).await.unwrap_err();
             assert_eq!(late.kind(), io::ErrorKind::TimedOut);

@@ -41,7 +41,8 @@ pub fn matches_glob(glob: &str, text: &str) -> bool {
     if !glob.contains('?') {
         return matches_parts(glob.split('*'), text.as_bytes());
     }
-    let (mut glob, mut text) = (glob.chars(), text.chars());
+    let mut glob = glob.chars();
+    let mut text = text.chars();
     let mut retry = None;
     loop {
         let wanted = glob.next();

@@ -44,7 +44,9 @@ impl<K: Ord> Reconciler<K> {
             if self.running.contains_key(&key) {
                 continue;
             }
-            let (task, token, restarts) = (Box::pin(start(&key, value)), CancellationToken::new(), self.restarts);
+            let task = Box::pin(start(&key, value));
+            let token = CancellationToken::new();
+            let restarts = self.restarts;
             self.running.insert(key, token.clone());
             self.tasks.spawn(self.name, async move {
                 tokio::select! {
@@ -64,7 +66,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_task_that_is_no_longer_wanted_is_cancelled() {
-        let (mut reconciler, (held, dropped)) = (Reconciler::new(&Tasks::new(), "test"), oneshot::channel::<()>());
+        let mut reconciler = Reconciler::new(&Tasks::new(), "test");
+        let (held, dropped) = oneshot::channel::<()>();
         for wanted in [Some((1, held)), None] {
             reconciler.reconcile(wanted, |_, held| async move {
                 let _held = held;

@@ -90,18 +90,22 @@ mod tests {
     #[tokio::test]
     async fn one_folder_has_one_queue() {
         let folder = tempfile::tempdir().unwrap();
-        let (first, second) = (SyncQueue::of(folder.path()), SyncQueue::of(folder.path()));
+        let first = SyncQueue::of(folder.path());
+        let second = SyncQueue::of(folder.path());
         assert!(Arc::ptr_eq(&first.turns, &second.turns));
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn concurrency_equals_the_number_of_permits() {
         let queue = SyncQueue::new(4);
-        let (running, highest) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+        let running = Arc::new(AtomicUsize::new(0));
+        let highest = Arc::new(AtomicUsize::new(0));
         // Each job waits until three others run concurrently.
         let beside = Arc::new(Barrier::new(4));
         let work = (0..40).map(|_| {
-            let (running, highest, beside) = (running.clone(), highest.clone(), beside.clone());
+            let running = running.clone();
+            let highest = highest.clone();
+            let beside = beside.clone();
             queue.run(move || {
                 highest.fetch_max(running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
                 beside.wait();

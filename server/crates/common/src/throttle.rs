@@ -64,7 +64,8 @@ impl Throttle {
     /// Waits for the end of a transfer that began at `from`, and returns that time.
     async fn wait(&self, from: Instant, bytes: u64) -> Instant {
         loop {
-            let (due, now) = (from + transfer_time(bytes, (self.rate)()), clock::now());
+            let due = from + transfer_time(bytes, (self.rate)());
+            let now = clock::now();
             if due <= now {
                 return due;
             }

@@ -43,7 +43,8 @@ pub fn plain(text: &str) -> String {
 
 /// Calls `reword` with the text before and after each `mark`. It returns what replaces the first and the mark, and what is left to read.
 fn reworded<'a>(text: &'a str, mark: &str, reword: impl Fn(&'a str, &'a str) -> Option<(String, &'a str)>) -> String {
-    let (mut done, mut rest) = (String::new(), text);
+    let mut done = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once(mark) {
         let (said, left) = reword(before, after).unwrap_or_else(|| (format!("{before}{mark}"), after));
         done.push_str(&said);

@@ -101,7 +101,8 @@ impl<'a> Loader<'a> {
     }
 
     fn variables(&mut self) -> Result<Vec<Given>> {
-        let (mut environment, mut given) = (self.sources.environment.clone(), Vec::new());
+        let mut environment = self.sources.environment.clone();
+        let mut given = Vec::new();
         environment.sort();
         for (name, value) in environment {
             let ignored = || format!("the variable {name} is not a setting and was ignored");
@@ -115,7 +116,9 @@ impl<'a> Loader<'a> {
             } else if name == "TANDEM_JOIN_TOKEN" {
                 self.config.join_token = (!value.is_empty()).then(|| JoinToken::parse(&value)).transpose()?;
                 None
-            } else if let Some(rest) = name.strip_prefix("TANDEM_") && !variables::NOT_SETTINGS.contains(&name.as_str()) {
+            } else if let Some(rest) = name.strip_prefix("TANDEM_")
+                && !variables::NOT_SETTINGS.contains(&name.as_str())
+            {
                 let key = variables::key_of_variable(rest);
                 // Not an error: Kubernetes injects such variables for a service named `tandem`.
                 if key.is_none() {
@@ -181,7 +184,8 @@ impl<'a> Loader<'a> {
 
         let file = folder.join(FILE_NAME);
         if self.config.is_upgraded {
-            let (folder, file) = (folder.display(), file.display());
+            let folder = folder.display();
+            let file = file.display();
             self.config.warnings.push(format!(
                 "[{folder}] is not read, as before the upgrade: it could change this node's name, data or security. To use it, set \
                  TANDEM_CONFIG={file}"
@@ -197,7 +201,8 @@ impl<'a> Loader<'a> {
 
     fn file(&mut self, path: &Path) -> Result<Vec<Given>> {
         self.config.file = Some(path.to_owned());
-        let (bytes, name) = (fs::read(path)?, path.display());
+        let bytes = fs::read(path)?;
+        let name = path.display();
         let text = std::str::from_utf8(&bytes).map_err(|_| Error::Settings { reason: format!("[{name}] is not UTF-8") })?;
         let text = text.trim_start_matches('\u{feff}');
         let found = match (yaml::parse(text), lines::parse(text)) {
@@ -250,7 +255,8 @@ impl<'a> Loader<'a> {
             // OpenSearch's start script exports the host name.
             variable.or_else(|| texts.get(name)).cloned().or_else(|| (name == "HOSTNAME").then(net::host_name).flatten())
         };
-        let (mut unresolved, mut emptied) = (Vec::new(), BTreeSet::new());
+        let mut unresolved = Vec::new();
+        let mut emptied = BTreeSet::new();
         for (key, (value, origin)) in &mut self.config.entries {
             let is_name = key == NODE_NAME.key || key == CLUSTER_NAME.key;
             match placeholders::resolve(value, &lookup) {
@@ -313,7 +319,9 @@ impl<'a> Loader<'a> {
         if self.config.is_upgraded {
             return;
         }
-        if self.config.node_name().is_none() && let Some(name) = net::host_name() {
+        if self.config.node_name().is_none()
+            && let Some(name) = net::host_name()
+        {
             self.set_default(NODE_NAME.key, name);
         }
         // The file in OpenSearch's image sets this, and the services that keep that file rely on it.

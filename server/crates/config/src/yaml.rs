@@ -18,7 +18,8 @@ type Line = (String, SettingValue, usize);
 /// # Errors
 /// The text is not YAML, or not a mapping of texts, lists of texts and further mappings.
 pub(crate) fn parse(text: &str) -> Result<Vec<Line>, serde_norway::Error> {
-    let (shape, mut found) = (serde_norway::from_str::<Value>(text)?, Vec::new());
+    let shape = serde_norway::from_str::<Value>(text)?;
+    let mut found = Vec::new();
     match shape {
         Value::Null => {}
         Value::Mapping(_) => {

@@ -70,8 +70,9 @@ fn with_details<'a>(problem: &'a Problem, group: Option<&'a Group>) -> &'a Probl
 
 /// Returns the severity and the check for a problem of this cluster.
 fn classify<'a>(problem: &'a Problem, members: &[Follower]) -> (Severity, &'a str) {
-    let is_paused_by_error =
-        |member: &Follower| member.state == ReplicationState::Paused && PauseCause::stored_or_parsed(None, &member.details.reason) != PauseCause::Requested;
+    let is_paused_by_error = |member: &Follower| {
+        member.state == ReplicationState::Paused && PauseCause::stored_or_parsed(None, &member.details.reason) != PauseCause::Requested
+    };
     let has_failed = |member: &Follower| member.failure().is_some();
     let traits = problem.kind.traits();
     let check = traits.doctor_check.unwrap_or(problem.kind.as_str());

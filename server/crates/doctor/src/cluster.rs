@@ -27,7 +27,8 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
     quorum(facts, report);
     if facts.no_manager.is_none() {
         for failure in items(&facts.node_stats["_nodes"]["failures"]) {
-            let message = format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
+            let message =
+                format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
             report.add(Problem, "node_unreachable", message).advise("Check its load, its log and the network; restart it if it hangs.");
         }
     }
@@ -48,7 +49,9 @@ fn quorum(facts: &Facts, report: &mut Report) {
     // The name of a voter that has left the cluster is unknown, so list the voters that respond.
     let mut present: Vec<&str> = voters.iter().filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str()).collect();
     present.sort_unstable();
-    let (all, needed, is_known) = (voters.len(), voters.len() / 2 + 1, !facts.node_stats.is_null() && !voters.is_empty());
+    let all = voters.len();
+    let needed = voters.len() / 2 + 1;
+    let is_known = !facts.node_stats.is_null() && !voters.is_empty();
     let count = format!("{} of {} ({}), and a quorum is {needed}", present.len(), counted(all as u64, "voting node"), listed(&present));
     if let Some(why) = &facts.no_manager {
         if voters.is_empty() {
@@ -136,7 +139,8 @@ fn advise_on_space(facts: &Facts, report: &mut Report) {
 
 fn files(facts: &Facts, report: &mut Report) {
     for (_, node) in entries(&facts.node_stats["nodes"]) {
-        let (open, limit) = (number(&node["process"]["open_file_descriptors"]), number(&node["process"]["max_file_descriptors"]));
+        let open = number(&node["process"]["open_file_descriptors"]);
+        let limit = number(&node["process"]["max_file_descriptors"]);
         let is_near = open.saturating_mul(100) >= limit.saturating_mul(FILES_USED_MAX);
         if limit > 0 && (is_near || limit < FILES_MIN) {
             let message = format!("{} has {} files open, and may open only {}", text(&node["name"]), grouped(open), grouped(limit));
@@ -174,7 +178,8 @@ fn hosts(facts: &Facts, report: &mut Report) {
 fn versions(facts: &Facts, report: &mut Report) {
     let mut by_version: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (_, node) in entries(&facts.node_info["nodes"]) {
-        let (version, hash) = (text(&node["jvm"]["version"]), text(&node["build_hash"]));
+        let version = text(&node["jvm"]["version"]);
+        let hash = text(&node["build_hash"]);
         let build = if version.is_empty() || version == hash { hash.to_owned() } else { format!("{version} ({hash:.7})") };
         by_version.entry(build).or_default().push(text(&node["name"]));
     }
@@ -188,12 +193,15 @@ fn versions(facts: &Facts, report: &mut Report) {
 fn certificates(facts: &Facts, report: &mut Report) {
     // Times in this form compare as text.
     let in_days = |days: i64| iso_time(facts.now_millis + days * DAY_MILLIS);
-    let (now, warning, problem) = (in_days(0), in_days(CERTIFICATE_DAYS.0), in_days(CERTIFICATE_DAYS.1));
+    let now = in_days(0);
+    let warning = in_days(CERTIFICATE_DAYS.0);
+    let problem = in_days(CERTIFICATE_DAYS.1);
     // Nodes share their certificate authority, so each certificate is reported once.
     let mut expiring: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (_, node) in entries(&facts.certificates["nodes"]) {
         for one in entries(&node["certificates"]).flat_map(|(_, chain)| items(chain)) {
-            let (until, subject) = (text(&one["not_after"]), text(&one["subject_dn"]));
+            let until = text(&one["not_after"]);
+            let subject = text(&one["subject_dn"]);
             // A node renews self-issued certificates automatically, however short their lifetime.
             let renews_itself = one["has_private_key"] == true && text(&one["issuer_dn"]).contains("O=Tandem");
             if until < if renews_itself { now.as_str() } else { warning.as_str() } {

@@ -25,8 +25,10 @@ pub(super) async fn find(client: &dyn Client) -> Result<Vec<Unfilled>> {
     let all = entries(&mappings).flat_map(|(index, mapping)| multi_fields(&mapping["mappings"]).into_iter().map(move |one| (index, one)));
     let mut found = Vec::new();
     for (index, (target, name, definition)) in all.take(EXAMINED_MAX).collect::<Vec<_>>() {
-        let (field, path) = (format!("{target}.{name}"), format!("/{}/_count", segment(index)));
-        let (has_target, has_field) = (json!({"exists": {"field": target}}), json!({"exists": {"field": field}}));
+        let field = format!("{target}.{name}");
+        let path = format!("/{}/_count", segment(index));
+        let has_target = json!({"exists": {"field": target}});
+        let has_field = json!({"exists": {"field": field}});
         let lacking = json!({"query": {"bool": {"filter": has_target, "must_not": has_field}}});
         let documents = number(&request::<Value>(client, "POST", &path, Some(&lacking)).await?["count"]);
         // A multi-field that ignores some values is suspect only if it has none.
@@ -42,7 +44,8 @@ pub(super) async fn find(client: &dyn Client) -> Result<Vec<Unfilled>> {
 
 /// Returns each multi-field of a `copy_to` target as the target's path, its own name, and its definition.
 fn multi_fields(mapping: &Value) -> Vec<(&str, &str, &Value)> {
-    let (mut targets, mut pending) = (Vec::new(), vec![mapping]);
+    let mut targets = Vec::new();
+    let mut pending = vec![mapping];
     while let Some(field) = pending.pop() {
         targets.extend(texts(&field["copy_to"]));
         pending.extend(entries(&field["properties"]).map(|(_, inner)| inner));

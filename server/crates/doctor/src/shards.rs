@@ -83,7 +83,8 @@ fn health(facts: &Facts, report: &mut Report) {
 }
 
 fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut Report) {
-    let (info, deciders) = (&explanation["unassigned_info"], obstacle(explanation).1);
+    let info = &explanation["unassigned_info"];
+    let deciders = obstacle(explanation).1;
     // The details say more than the reason, which is `ALLOCATION_FAILED` also where a resync has replaced a copy.
     let why = info["details"].as_str().map_or_else(|| text(&info["reason"]).to_lowercase().replace('_', " "), str::to_owned);
     report.advise(&format!("Unassigned since {}: {why}.", text(&info["at"])));
@@ -180,7 +181,8 @@ fn blocks(facts: &Facts, report: &mut Report) {
     }
     for (id, name) in [("12", "read_only_allow_delete"), ("5", "read_only"), ("8", "write"), ("7", "read"), ("9", "metadata")] {
         let blocked = entries(&facts.state["blocks"]["indices"]).filter(|(_, blocks)| !blocks[id].is_null());
-        let (indices, key): (Vec<&str>, _) = (blocked.map(|(index, _)| index).collect(), format!("index.blocks.{name}"));
+        let indices: Vec<&str> = blocked.map(|(index, _)| index).collect();
+        let key = format!("index.blocks.{name}");
         let Some(first) = indices.iter().find(|index| facts.leader_for(index).is_none()).or(indices.first()) else { continue };
         let message = format!("{key} is set on {}: {}", counted(indices.len() as u64, "index"), listed(&indices));
         if id == "12" {
@@ -223,7 +225,8 @@ fn snapshots(facts: &Facts, report: &mut Report) {
         // A failure no longer matters once a later snapshot has succeeded.
         let Some(last) = ended().max_by_key(began).filter(|last| last["state"] != "SUCCESS") else { continue };
         let why = [&last["reason"], &last["failures"][0]["reason"]].into_iter().find_map(Value::as_str).unwrap_or("no reason is recorded");
-        let (name, state) = (text(&last["snapshot"]), text(&last["state"]));
+        let name = text(&last["snapshot"]);
+        let state = text(&last["state"]);
         report.add(
             if state == "FAILED" { Problem } else { Warning },
             "snapshot",

@@ -17,12 +17,12 @@ use tandem_common::settings::catalogue::{LEADER_INDEX, warnings};
 use tandem_common::wording::named_group;
 use tandem_common::{Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, Subject, log, planted, retry};
 use tandem_proto::history as wire;
-use tandem_state::pause_cause::PauseCause;
 use tandem_state::command::promotions::PromotionCommand;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, Facts, PauseReplication, ResumeReplication, StartReplication, StopReplication,
 };
 use tandem_state::groups::Group;
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::promotions::{Cause, Occasion};
 use tandem_state::{
     ClusterState, IndexMetadata, IndexOrigin, ReplicationEntry, ReplicationState, index_names, resolve, settings as index_settings,
@@ -268,7 +268,8 @@ async fn release_leases(
         let response = clock::timeout(RELEASE_LIMIT, release).await;
         response.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
     });
-    let (outcomes, mut released) = (tandem_common::join_all(calls).await, Vec::new());
+    let outcomes = tandem_common::join_all(calls).await;
+    let mut released = Vec::new();
     for (number, outcome) in shards.into_iter().zip(outcomes) {
         match outcome {
             Ok(_) => released.push(number),
@@ -346,9 +347,7 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
 pub async fn release_replaced(services: &CcrServices, (before, after): (&ClusterState, &ClusterState), index: &str) {
     let Some((old, new)) = before.replications.get(index).zip(after.replications.get(index)) else { return };
     let is_replaced = old.follower_uuid != new.follower_uuid && old.leader_uuid == new.leader_uuid && !old.has_own_history();
-    if is_replaced
-        && let Some(follower) = before.index_by_uuid(&old.follower_uuid)
-    {
+    if is_replaced && let Some(follower) = before.index_by_uuid(&old.follower_uuid) {
         release_leases(services, before, old, follower, (0..follower.number_of_shards()).collect()).await;
     }
 }

@@ -128,7 +128,8 @@ pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, reques
         let location = if verb == Verb::Start { " on leader cluster" } else { "" };
         return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]{location}") });
     }
-    let (mut todo, mut failed) = (Vec::new(), Vec::new());
+    let mut todo = Vec::new();
+    let mut failed = Vec::new();
     for (name, why) in refusals(services, &state, &order, names).await {
         match why {
             Some(why) => failed.push((name, why)),
@@ -209,7 +210,9 @@ fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
 
 /// Prechecks the indices. Returns each name with the reason to reject it, if any.
 async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, names: Vec<String>) -> Vec<(String, Option<String>)> {
-    let (verb, alias, used) = (order.verb, order.alias.as_deref(), order.roles.as_ref());
+    let verb = order.verb;
+    let alias = order.alias.as_deref();
+    let used = order.roles.as_ref();
     let until = clock::now() + CHECK_LIMIT;
     let each = names.iter().map(|name| async move {
         match (refusal(state, verb, name), alias) {

@@ -24,9 +24,11 @@ pub(crate) async fn describe_to_start(
     context: &Context,
     request: &StartRequest,
 ) -> Result<(wire::DescribeIndexResponse, IndexMetadata)> {
-    let (state, (alias, leader)) = (services.cluster.state(), request.leader()?);
+    let state = services.cluster.state();
+    let (alias, leader) = request.leader()?;
     let remote = services.remotes.get(&state, alias)?;
-    let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
+    let role = roles::leader_role(request.roles.as_ref());
+    let user = roles::user_of(context)?;
     let asked =
         wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level, ..Default::default() };
     let response = remote.describe_index(asked, CALL_LIMIT).await?;

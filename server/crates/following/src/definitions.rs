@@ -40,7 +40,8 @@ pub(crate) fn changes(state: &ClusterState, rule: &FollowRule, there: &WatchIndi
 pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, there: &WatchIndicesResponse) -> Result<()> {
     let mut first = Ok(());
     for (kind, change) in changes(&services.cluster.state(), rule, there)? {
-        let (id, context) = (&change.name, context());
+        let id = &change.name;
+        let context = context();
         let stored = match change.template() {
             Some(template) => {
                 let command = PutTemplate { name: id.clone(), create: false, template };

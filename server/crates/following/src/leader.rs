@@ -84,11 +84,7 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         position: lineage::write(state.position().as_ref()),
         indices,
         templates: if request.with_templates { to_bytes(&*state.templates)? } else { Bytes::new() },
-        definitions: if request.with_definitions {
-            to_bytes(&KeptDefinitions::of(&state))?
-        } else {
-            Bytes::new()
-        },
+        definitions: if request.with_definitions { to_bytes(&KeptDefinitions::of(&state))? } else { Bytes::new() },
     })
 }
 
@@ -178,7 +174,8 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
 
 /// Returns the request for the metadata of the leader index.
 pub(crate) fn describe_request(state: &ClusterState, entry: &ReplicationEntry) -> wire::DescribeIndexRequest {
-    let (index, role) = (entry.leader_index.clone(), roles::leader_role(entry.roles.as_ref()));
+    let index = entry.leader_index.clone();
+    let role = roles::leader_role(entry.roles.as_ref());
     wire::DescribeIndexRequest { index, role, feature_level: state.feature_level, ..Default::default() }
 }
 

@@ -47,7 +47,8 @@ pub mod write_aliases;
 
 pub use native::Native;
 pub use services::{
-    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, Sink, Source, StatusSections, SyncStateCache, SyncStateReports, SynchronousRules,
+    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, Sink, Source, StatusSections, SyncStateCache, SyncStateReports,
+    SynchronousRules,
 };
 
 /// Starts the tasks that follow indices and carry out auto-follow rules.

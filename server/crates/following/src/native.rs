@@ -92,7 +92,8 @@ impl Source for Native {
         }
         overrides::refuse_other_shards(&request.settings, &described)?;
         context.warnings.extend(warnings(&request.settings));
-        let (starting, name) = (context.within(START_LIMIT), &request.follower_index);
+        let starting = context.within(START_LIMIT);
+        let name = &request.follower_index;
         if state.has_real_index(name) {
             let leader = resync::Leader { alias, answer: &response, index: &described, roles: request.roles.as_ref() };
             resync::start(services, context, request, &leader).await?;
@@ -241,7 +242,8 @@ fn no_filtered_source() -> Error {
 /// Renews each shard's retention lease, at most to just above its confirmed checkpoint. Returns the shards whose missing operations the
 /// leader no longer retains.
 async fn take_leases(services: &CcrServices, context: &Context, state: &ClusterState, index: &str) -> Result<Vec<u32>> {
-    let (entry, follower) = (api::entry_of(state, index)?, state.index(index)?);
+    let entry = api::entry_of(state, index)?;
+    let follower = state.index(index)?;
     let primaries = primary_stats(services, context, state, vec![follower.uuid.clone()]).await;
     let mut gone = Vec::new();
     // Skip shards with a pending delta resync: they will not resume from their current checkpoint.

@@ -49,8 +49,8 @@ pub struct PromoteRequest {
 #[tandem_common::boxed]
 pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
     let state = services.cluster.state();
-    let (chosen, occasion) =
-        (permitted(services, context, &state, &request)?, Occasion { cause: Cause::Promote, request: rng::next_u64() });
+    let chosen = permitted(services, context, &state, &request)?;
+    let occasion = Occasion { cause: Cause::Promote, request: rng::next_u64() };
     let mut opened =
         join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, (&request, occasion), &chosen))).await;
     let now = services.cluster.state();
@@ -278,9 +278,7 @@ pub async fn complete(services: &CcrServices, context: &Context, before: &Cluste
 async fn count_missing(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let mut is_promoted = promoted.failure.is_none();
     planted!(LossUnderstated, is_promoted = false);
-    if is_promoted
-        && let Some(entry) = before.replications.get(&promoted.index)
-    {
+    if is_promoted && let Some(entry) = before.replications.get(&promoted.index) {
         services.source_of(entry).complete_promotion(services, context, before, promoted).await;
     }
 }
@@ -294,7 +292,8 @@ pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &
         Some(Ok(response)) if promoted.leader_answered => Some(response.policy),
         _ => None,
     };
-    let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
+    let policy = now.or_else(|| entry.leader_policy.clone()).unwrap_or_default();
+    let state = services.cluster.state();
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
     services.failover.promotion.report_sync_state(services, before, promoted);
     if is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {

@@ -133,7 +133,8 @@ pub(crate) async fn examine(
     if state.replications.contains_key(name) || !services.source(alias).shares_history() {
         return Ok(Some(Obstacle::NameTaken));
     }
-    let (leader_alias, leader_index) = (Some(alias.to_owned()), Some(leader_index.to_owned()));
+    let leader_alias = Some(alias.to_owned());
+    let leader_index = Some(leader_index.to_owned());
     let request =
         StartRequest { follower_index: name.to_owned(), leader_alias, leader_index, roles: roles.cloned(), ..StartRequest::default() };
     let (response, index) = describe_to_start(services, context, &request).await?;

@@ -28,7 +28,8 @@ pub struct RetiredIndex {
 /// Returns the retired indices that the caller may ask about, oldest first: those of one group, or all.
 #[tandem_common::boxed]
 pub async fn list(services: &CcrServices, context: &Context, group: Option<&str>) -> Vec<RetiredIndex> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let is_meant = |retired: &Retired| group.is_none_or(|group| retired.group == group) && is_shown(retired.name());
     with_sizes(services, context, &state, state.retired_indices().filter(|(_, retired)| is_meant(retired)).collect()).await
 }
@@ -131,7 +132,8 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, 
 
 /// Restores a retired or deleted index, and returns its name. The caller has checked the permission on the name that it had.
 pub async fn reinstate(services: &CcrServices, context: &Context, retired: &Retired, command: RestoreRetired) -> Result<String> {
-    let (id, name) = (&command.uuid.clone(), command.name.clone());
+    let id = &command.uuid.clone();
+    let name = command.name.clone();
     if name != retired.name() {
         index_names::validate(&name)?;
         // Under another name, other roles apply to the documents.

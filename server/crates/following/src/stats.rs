@@ -320,7 +320,10 @@ impl FollowerStatsResponse {
 /// Returns the states and statistics of all follower indices.
 #[tandem_common::boxed]
 pub async fn follower_stats(services: &CcrServices, context: &Context) -> FollowerStatsResponse {
-    let (mut followers, mut copies, mut connects, mut traffic) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut followers = Vec::new();
+    let mut copies = Vec::new();
+    let mut connects = Vec::new();
+    let mut traffic = Vec::new();
     for node in everywhere(services, context).await {
         followers.extend(node.followers);
         copies.extend(node.copies);
@@ -329,7 +332,9 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
     }
     let state = services.cluster.state();
     let aliases = state.replications.iter().map(|(index, entry)| (index.clone(), entry.leader_alias.clone())).collect();
-    let (copies, connects, traffic) = (by_index(copies.into_iter()), by_index(connects.into_iter()), by_index(traffic.into_iter()));
+    let copies = by_index(copies.into_iter());
+    let connects = by_index(connects.into_iter());
+    let traffic = by_index(traffic.into_iter());
     let mut stats = FollowerStatsResponse { copies, connects, traffic, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
     let is_shown = roles::shown(services, context);
     stats.states.retain(|index, _| is_shown(index));

@@ -199,7 +199,8 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
             progress.note_in_step(asked);
         }
         // Read before the wait below, in which a stream that is steadily behind would reach the position that the leader has named.
-        let (stats, known) = (shard.stats(), progress.get());
+        let stats = shard.stats();
+        let known = progress.get();
 
         // A stream that works tells of the same operations at about the same time.
         let has_heard_of = |checkpoint: i64| progress.get().leader_checkpoint.is_some_and(|heard| heard.0 >= checkpoint);

@@ -156,7 +156,8 @@ fn take_length(bytes: &mut &[u8]) -> Option<usize> {
 fn split_layers(index: &OwnedBytes) -> Option<Vec<OwnedBytes>> {
     let mut rest = index.as_slice();
     let ends = (0..take_number(&mut rest)?).map(|_| take_length(&mut rest)).collect::<Option<Vec<_>>>()?;
-    let (layers, mut start) = (index.slice(index.len() - rest.len()..index.len()), 0);
+    let layers = index.slice(index.len() - rest.len()..index.len());
+    let mut start = 0;
     let layer = |end| (start <= end && end <= layers.len()).then(|| layers.slice(std::mem::replace(&mut start, end)..end));
     ends.into_iter().map(layer).collect()
 }
@@ -165,7 +166,8 @@ fn split_layers(index: &OwnedBytes) -> Option<Vec<OwnedBytes>> {
 fn find_checkpoint(mut layer: &[u8], doc: DocId) -> Option<Checkpoint> {
     loop {
         let count = take_number(&mut layer)?;
-        let (mut first_doc, mut start) = (DocId::try_from(take_number(&mut layer)?).ok()?, take_length(&mut layer)?);
+        let mut first_doc = DocId::try_from(take_number(&mut layer)?).ok()?;
+        let mut start = take_length(&mut layer)?;
         for _ in 0..count {
             let end_doc = first_doc.checked_add(take_number(&mut layer)?.try_into().ok()?)?;
             let end = start.checked_add(take_length(&mut layer)?)?;
@@ -180,7 +182,8 @@ fn find_checkpoint(mut layer: &[u8], doc: DocId) -> Option<Checkpoint> {
 /// Takes a group of checkpoints from the front of a layer.
 fn take_group(layer: &mut &[u8], blocks: &mut Vec<(Range<DocId>, Range<usize>)>) -> Option<()> {
     let count = take_number(layer)?;
-    let (mut first_doc, mut start) = (DocId::try_from(take_number(layer)?).ok()?, take_length(layer)?);
+    let mut first_doc = DocId::try_from(take_number(layer)?).ok()?;
+    let mut start = take_length(layer)?;
     for _ in 0..count {
         let end_doc = first_doc.checked_add(take_number(layer)?.try_into().ok()?)?;
         let end = start.checked_add(take_length(layer)?)?;
@@ -216,8 +219,10 @@ mod tests {
 
     fn written(compressor: Compressor, documents: u32, block_bytes: usize) -> FileSlice {
         let mut builder = Schema::builder();
-        let (source, id) = (builder.add_bytes_field("source", STORED), builder.add_text_field("id", STORED));
-        let (schema, directory) = (builder.build(), RamDirectory::create());
+        let source = builder.add_bytes_field("source", STORED);
+        let id = builder.add_text_field("id", STORED);
+        let schema = builder.build();
+        let directory = RamDirectory::create();
         let mut writer = StoreWriter::new(directory.open_write(Path::new("store")).unwrap(), compressor, block_bytes, false).unwrap();
         for doc in 0..documents {
             let ids = (0..doc % 3).map(|_| (id, IndexValue::Text(format!("é{doc}")))).collect();
@@ -233,10 +238,13 @@ mod tests {
         for compressor in [Compressor::None, Compressor::Lz4, Compressor::Zstd(ZstdCompressor::default())] {
             for (documents, block_bytes) in [(1, 1), (8, 1), (9, 1), (64, 1), (65, 1), (600, 1), (3_000, 700), (50, 1 << 20)] {
                 let file = written(compressor, documents, block_bytes);
-                let (ours, theirs) = (DocStore::open(file.clone()).unwrap(), StoreReader::open(file, 1).unwrap());
+                let ours = DocStore::open(file.clone()).unwrap();
+                let theirs = StoreReader::open(file, 1).unwrap();
                 for doc in 0..documents {
-                    let (found, expected) = (ours.get(doc).unwrap(), theirs.get::<TantivyDocument>(doc).unwrap());
-                    let (source, id) = (Field::from_field_id(0), Field::from_field_id(1));
+                    let found = ours.get(doc).unwrap();
+                    let expected = theirs.get::<TantivyDocument>(doc).unwrap();
+                    let source = Field::from_field_id(0);
+                    let id = Field::from_field_id(1);
                     assert!(found.texts(id).eq(expected.get_all(id).filter_map(|value| value.as_str())));
                     let bytes = expected.get_first(source).and_then(|value| value.as_bytes().or(value.as_str().map(str::as_bytes)));
                     assert_eq!(found.into_bytes(source), bytes.unwrap_or_default());
@@ -269,7 +277,8 @@ mod tests {
     #[test]
     fn a_malformed_skip_index_or_footer_is_no_panic() {
         let file = written(Compressor::Lz4, 20, 1);
-        let (blocks, bytes) = (DocStore::open(file.clone()).unwrap().blocks.len(), file.read_bytes().unwrap());
+        let blocks = DocStore::open(file.clone()).unwrap().blocks.len();
+        let bytes = file.read_bytes().unwrap();
         let is_refused = |at: &usize| {
             let mut changed = bytes.to_vec();
             changed[*at] ^= 0x80;

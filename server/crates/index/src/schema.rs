@@ -137,7 +137,8 @@ impl ShardSchema {
     /// As [`Self::derive`], in an index with these analyzers and similarities.
     pub fn derive_with(mapping: Arc<Mapping>, previous: Option<&Schema>, analysis: &AnalyzerRegistry) -> ShardSchema {
         let mut fields = Appender::new(previous);
-        let (column, stored_text) = (|| TypeOfField::I64(FAST.into()), || TypeOfField::Str(raw_text().set_stored()));
+        let column = || TypeOfField::I64(FAST.into());
+        let stored_text = || TypeOfField::Str(raw_text().set_stored());
         let id = fields.field("_id", stored_text());
         let source = fields.field("_source", TypeOfField::Bytes(STORED.into()));
         let seq_no = fields.field("_seq_no", column());
@@ -151,7 +152,8 @@ impl ShardSchema {
         let mut normed = 0;
         let mut second_fields = HashMap::new();
         let mut leaf_fields = Vec::with_capacity(mapping.leaves().len());
-        let (mut analyzed_values, mut counting_overlaps) = (Vec::new(), Vec::new());
+        let mut analyzed_values = Vec::new();
+        let mut counting_overlaps = Vec::new();
         for (number, leaf) in (0..).zip(mapping.leaves()) {
             normed += usize::from(has_norms(leaf));
             let field = fields.leaf(leaf, normed <= NORMED_FIELDS_MAX, analysis);
@@ -429,7 +431,8 @@ mod tests {
 
     #[test]
     fn a_leaf_and_the_root_of_nested_documents_never_share_a_field_or_change_theirs() {
-        let (leaf, nested) = (json!({"properties": {"_root": {"type": "long"}}}), json!({"properties": {"n": {"type": "nested"}}}));
+        let leaf = json!({"properties": {"_root": {"type": "long"}}});
+        let nested = json!({"properties": {"n": {"type": "nested"}}});
         for (first, second) in [(&leaf, &nested), (&nested, &leaf)] {
             let before = ShardSchema::derive(mapping(first), None);
             let both = Arc::new(before.mapping().merge(second, &MappingRules::default()).unwrap());

@@ -120,7 +120,8 @@ fn ordered_bits(field_type: Type, value: &IndexValue) -> Option<u64> {
 impl SegmentWriter {
     /// Starts an empty segment.
     pub fn begin(segment: Segment) -> tantivy::Result<Self> {
-        let (settings, schema) = (segment.index().settings(), segment.schema());
+        let settings = segment.index().settings();
+        let schema = segment.schema();
         let stored = StoreWriter::new(
             segment.open_write(SegmentComponent::Store)?,
             settings.docstore_compression,
@@ -142,7 +143,8 @@ impl SegmentWriter {
         for (field, values) in document.fields() {
             let doc = self.max_doc;
             let open = self.open(field)?;
-            let (has_norms, is_text) = (open.has_norms, matches!(&open.values, Values::Texts(texts) if texts.is_text()));
+            let has_norms = open.has_norms;
+            let is_text = matches!(&open.values, Values::Texts(texts) if texts.is_text());
             let Some(words) = open.values.add(doc, values) else {
                 let name = self.schema.get_field_name(field);
                 return Err(TantivyError::SchemaError(format!("the field [{name}] is indexed as another type than its mapping has")));
@@ -196,7 +198,8 @@ impl SegmentWriter {
         let segment = self.segment;
         self.norms.fill_up_to_max_doc(self.max_doc);
         self.norms.serialize(FieldNormsSerializer::from_write(segment.open_write(SegmentComponent::FieldNorms)?)?, None)?;
-        let (mut files, mut columns) = (InvertedFiles::create(&segment)?, Columns::new(self.max_doc));
+        let mut files = InvertedFiles::create(&segment)?;
+        let mut columns = Columns::new(self.max_doc);
         for ((field, entry), open) in self.schema.fields().zip(self.fields) {
             match open.map_or(Values::Unused, |open| open.values) {
                 Values::Unused => columns.add_empty(entry)?,

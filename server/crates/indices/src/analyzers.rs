@@ -85,7 +85,9 @@ impl IndicesService {
 
     /// Makes the local shards of an index read the files of their updateable analyzers again. Returns the names of those.
     pub async fn reload_search_analyzers(self: &Arc<Self>, index: &IndexMetadata) -> Result<BTreeSet<String>> {
-        let (indices, uuid, mapping) = (Arc::clone(self), index.uuid.clone(), Arc::clone(&index.mapping));
+        let indices = Arc::clone(self);
+        let uuid = index.uuid.clone();
+        let mapping = Arc::clone(&index.mapping);
         let reload = move || {
             let mut names = BTreeSet::new();
             for analyzers in indices.analyzers.in_use(&uuid) {

@@ -67,7 +67,9 @@ impl IndicesService {
         prepared: PreparedGeneration,
     ) -> Result<()> {
         let (by, session) = self.leave_for(&delta.key, &shard)?;
-        let (indices, key, primary_term) = (Arc::clone(self), delta.key.clone(), by.primary_term);
+        let indices = Arc::clone(self);
+        let key = delta.key.clone();
+        let primary_term = by.primary_term;
         let switch = async move { indices.switch(&delta, &shard, &prepared, (by, session)).await };
         self.run_while_left(context, (key, primary_term, session), Box::pin(switch)).await
     }
@@ -96,7 +98,9 @@ impl IndicesService {
         }
 
         let (by, session) = self.leave_for(&delta.key, &shard)?;
-        let (indices, key, primary_term) = (Arc::clone(self), delta.key.clone(), by.primary_term);
+        let indices = Arc::clone(self);
+        let key = delta.key.clone();
+        let primary_term = by.primary_term;
         let adopt = async move {
             // No operation is above the end, so no file is written.
             shard.follow_fork(&shared.lineage, shared.end, PathBuf::new()).await?;
@@ -114,7 +118,8 @@ impl IndicesService {
         work: BoxFuture<'static, Result<()>>,
     ) -> Result<()> {
         let (tell, told) = oneshot::channel();
-        let (indices, left) = (Arc::clone(self), key.clone());
+        let indices = Arc::clone(self);
+        let left = key.clone();
         self.tasks.spawn("delta-switch", async move {
             // Wake the reconciler, which cancels the streams to the replicas.
             indices.changed(&left);
@@ -227,7 +232,8 @@ impl IndicesService {
             is_in_place,
         };
         let submit = || async { self.cluster.submit(&Context::background(ACTION), Command::FinishDelta(finish.clone())).await };
-        let (shard, mut attempts) = (shard.shard_id().to_string(), 0);
+        let shard = shard.shard_id().to_string();
+        let mut attempts = 0;
         let should_retry = |error: &Error| {
             attempts += 1;
             let retries = error.is_retryable() && attempts < REPORTS_MAX;

@@ -16,7 +16,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Starts the loop. `settings` are those of the node.
 pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks, settings: &Arc<Settings>) {
-    let (indices, cluster, settings) = (Arc::clone(indices), indices.cluster.clone(), Arc::clone(settings));
+    let cluster = indices.cluster.clone();
+    let indices = Arc::clone(indices);
+    let settings = Arc::clone(settings);
     let current = move || (cluster.state(), Arc::clone(&settings));
     let of_rate = current.clone();
     let throttle = Throttle::new(Pacing::Deferred, move || u64::try_from(SCRUB_BYTES_PER_SECOND.get(&of_rate())).unwrap_or(0));

@@ -69,7 +69,8 @@ impl Document {
     /// # Errors
     /// The source is not an object.
     pub fn new(source: &Node<'_>, metadata: &Metadata, state: &ClusterState) -> Result<Document> {
-        let (fields, ingest) = (Value::from_node(source), Value::new_map());
+        let fields = Value::from_node(source);
+        let ingest = Value::new_map();
         fields.set_entry("_index", metadata.index.as_str().into())?;
         fields.set_entry("_id", metadata.id.as_deref().into())?;
         let optional: [Value; 5] = [

@@ -62,7 +62,9 @@ type Outcome = Result<Verdict, Box<Failure>>;
 impl<'a> Execution<'a> {
     /// Prepares to run the pipelines of a cluster state.
     pub fn new(service: &'a IngestService, state: &'a ClusterState) -> Self {
-        let (known, stack, deadline) = (BTreeMap::new(), Vec::new(), clock::now());
+        let known = BTreeMap::new();
+        let stack = Vec::new();
+        let deadline = clock::now();
         Self { service, state, known, is_simulated: false, trace: None, stack, depth: 0, deadline, steps: 0, is_spent: false }
     }
 
@@ -72,7 +74,8 @@ impl<'a> Execution<'a> {
     /// There is no such pipeline, or a processor fails and no handler catches the failure.
     pub fn run(&mut self, id: &str, document: &mut Document) -> Result<Verdict> {
         let entry = self.entry(id).ok_or_else(|| Error::illegal_argument(format!("pipeline with id [{id}] does not exist")))?;
-        let (pipeline, service) = (compiled(id, &entry)?, self.service);
+        let pipeline = compiled(id, &entry)?;
+        let service = self.service;
         let metrics = [&service.total, &entry.metrics[0]];
         let _running = metrics.map(|metric| metric.begin());
         self.run_compiled(pipeline, document).inspect_err(|_| metrics.iter().for_each(|metric| metric.fail()))

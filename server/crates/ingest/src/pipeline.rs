@@ -117,7 +117,8 @@ fn compile_processor(kind: &str, options: &Value, scripts: Option<&StoredScripts
     let mut config = Config::new(options, scripts);
     config.tag = config.optional_text("tag")?;
     let description = config.optional_text("description")?.map(str::to_owned);
-    let (ignore_failure, handlers) = (config.flag("ignore_failure")?, config.list("on_failure")?);
+    let ignore_failure = config.flag("ignore_failure")?;
+    let handlers = config.list("on_failure")?;
     let on_failure = compile_list(handlers.unwrap_or_default(), scripts, depth + 1)?;
     config.kind = Some(kind);
     if handlers.is_some() && on_failure.is_empty() {
@@ -147,7 +148,8 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
         "drop" => ("drop", Step::Drop),
         "pipeline" => ("pipeline", Step::Pipeline(config.template("name")?)),
         "foreach" => {
-            let (field, inner) = (Field::read(config)?, config.map("processor")?);
+            let field = Field::read(config)?;
+            let inner = config.map("processor")?;
             let inner = config.present("processor", inner)?;
             let only_entry = if inner.len() == 1 { inner.iter().next() } else { None };
             let Some((kind, options)) = only_entry else {

@@ -118,7 +118,8 @@ impl IngestService {
         for id in state.search_pipelines.keys() {
             let Some(entry) = self.search_pipelines.get(&state.search_pipelines, id) else { continue };
             let Ok(pipeline) = entry.search_pipeline(id) else { continue };
-            let ([request, response], [request_processors, response_processors]) = (&*entry.metrics, pipeline.stats());
+            let [request, response] = &*entry.metrics;
+            let [request_processors, response_processors] = pipeline.stats();
             let stats =
                 SearchPipelineStatsJson { request: request.runs(), response: response.runs(), request_processors, response_processors };
             pipelines.insert(id.clone(), stats);

@@ -133,7 +133,8 @@ pub fn run(service: &IngestService, state: &ClusterState, request: &SimulateRequ
     if docs.is_empty() {
         return Err(Error::illegal_argument("must specify at least one document in [docs]"));
     }
-    let (mut outcomes, mut bytes) = (Vec::with_capacity(docs.len()), 0);
+    let mut outcomes = Vec::with_capacity(docs.len());
+    let mut bytes = 0;
     for doc in docs {
         let mut document = read_document(doc, state)?;
         execution.trace = request.verbose.then(|| Trace { bytes, ..Trace::default() });
@@ -195,7 +196,8 @@ fn read_document(doc: &Value, state: &ClusterState) -> Result<Document> {
 /// Converts a document to its form in the response, and adds its size to `bytes`.
 fn shown(document: &Document, bytes: &mut usize) -> Result<Value> {
     *bytes = bytes.saturating_add(document.fields.estimated_bytes()? + document.ingest.estimated_bytes()?);
-    let (mut source, mut shown) = (document.fields.to_json()?, Map::new());
+    let mut source = document.fields.to_json()?;
+    let mut shown = Map::new();
     for key in METADATA {
         let value = source.as_object_mut().and_then(|fields| fields.shift_remove(key)).filter(|value| !value.is_null());
         shown.extend(value.map(|value| (key.to_owned(), Value::from(plain_text(&value)))));

@@ -208,7 +208,10 @@ impl Body {
         if row.cells[label + 1..].iter().any(|cell| !matches!(Kind::of(cell), Kind::Empty | Kind::Number)) {
             return Ok(false);
         }
-        let (mut equal, mut unequal, mut larger, mut is_telling) = (0, 0, 0, false);
+        let mut equal = 0;
+        let mut unequal = 0;
+        let mut larger = 0;
+        let mut is_telling = false;
         for (sum, cell) in self.sums.iter().zip(summed(table, row.cells)).filter(|(_, cell)| Kind::of(cell) == Kind::Number) {
             let pairs = || numbers_of(cell).into_iter().enumerate().filter_map(|(mark, number)| Some((mark, number?)));
             // The parts may be rounded.
@@ -241,12 +244,15 @@ impl Body {
     fn is_note(&self, table: &Table, row: &Candidate<'_>, last: usize) -> bool {
         let cells = row.cells;
         let first = cells.iter().position(|cell| !cell.is_empty()).unwrap_or(last);
-        let (text, is_short) = (cells[first].as_ref(), cells.len() < table.columns.len());
+        let text = cells[first].as_ref();
+        let is_short = cells.len() < table.columns.len();
         if table.columns.len() < 2 || (first < last && !is_short && !self.is_after_gap && !text.starts_with("# ")) {
             return false;
         }
         let is_misplaced = table.kinds.get(first).is_some_and(|kind| kind.is_value()) && Kind::of(text) == Kind::Text;
-        let (is_labelled, is_marked, words) = (is_labelled(text), is_marked(text), count_words(text));
+        let is_labelled = is_labelled(text);
+        let is_marked = is_marked(text);
+        let words = count_words(text);
         if first < last {
             // The punctuation of a note may have split it.
             return is_marked && (is_misplaced || (cells.len() != table.columns.len() && (is_labelled || words > 2)));

@@ -6,7 +6,8 @@ use super::{Question, numbers};
 
 /// Counts the cells of an array of plain values, or of an object that numbers them. It may be cut off.
 fn count_cells(column: &str) -> Option<usize> {
-    let (mut rest, mut count) = (after_commas(column.strip_prefix(['[', '{'])?), 0);
+    let mut rest = after_commas(column.strip_prefix(['[', '{'])?);
+    let mut count = 0;
     while !rest.is_empty() && !rest.starts_with([']', '}']) {
         if column.starts_with('{') {
             let Some((label, value)) = member(rest) else { break };
@@ -22,14 +23,17 @@ fn count_cells(column: &str) -> Option<usize> {
 
 /// Returns a question if all members of an object, which may be cut off, are columns of one length.
 pub(crate) fn question(object: &str) -> Option<Question> {
-    let (mut rest, mut lengths, mut has_labels) = (&object[1..], Vec::new(), false);
+    let mut rest = &object[1..];
+    let mut lengths = Vec::new();
+    let mut has_labels = false;
     while let Some((_, after)) = member(after_commas(rest)) {
         let (column, next) = after.split_at(value_length(after, true)?);
         lengths.push(count_cells(column)?);
         has_labels |= column.strip_prefix('{').and_then(|inside| member(after_commas(inside))).is_some_and(|(label, _)| label != "0");
         rest = next;
     }
-    let (first, is_cut) = (*lengths.first()?, rest.is_empty());
+    let first = *lengths.first()?;
+    let is_cut = rest.is_empty();
     let whole = &lengths[..lengths.len() - usize::from(is_cut)];
     let text = "it seems to list a table by columns, whose rows cannot be read; save it as CSV, or in pandas with \
                 to_json(orient=\"records\"). As it is, it can be one document";

@@ -75,7 +75,9 @@ impl CellFormat {
 
     /// Returns the sections whose conditions the number meets, and the last in any case.
     fn sections(format: &str, number: f64) -> Vec<Self> {
-        let (mut sections, mut tokens, mut applies) = (Vec::new(), Vec::new(), true);
+        let mut sections = Vec::new();
+        let mut tokens = Vec::new();
+        let mut applies = true;
         let mut letters = if format.len() > BYTES_MAX || format == "General" { "" } else { format }.chars();
         while let Some(letter) = letters.next() {
             match letter {
@@ -107,7 +109,8 @@ impl CellFormat {
     /// Returns a whole number as it is shown, if the format adds digits to it or puts signs between them, as `00000` and `###-####` do.
     pub(crate) fn code(&self, number: f64) -> Option<String> {
         let tokens = &self.0;
-        let (first, last) = (tokens.iter().position(Token::is_digit)?, tokens.iter().rposition(Token::is_digit)?);
+        let first = tokens.iter().position(Token::is_digit)?;
+        let last = tokens.iter().rposition(Token::is_digit)?;
         let width = tokens.iter().skip_while(|token| **token != Token::Digit('0')).filter(|token| token.is_digit()).count();
         let is_code = width > 1
             || tokens[..first].iter().filter_map(Token::literal).any(|letter| letter.is_ascii_digit())
@@ -117,7 +120,8 @@ impl CellFormat {
             return None;
         }
         let digits = format!("{:0width$}", number as u64);
-        let (mut digits, mut reversed) = (digits.chars().rev(), Vec::new());
+        let mut digits = digits.chars().rev();
+        let mut reversed = Vec::new();
         for (at, token) in tokens.iter().enumerate().rev() {
             match token.literal() {
                 Some(letter) => reversed.push(letter),
@@ -131,7 +135,8 @@ impl CellFormat {
     /// Returns a number as it is shown, if the format is like `00.00` and hides none of its digits.
     pub(crate) fn dotted_code(&self, number: f64) -> Option<String> {
         let point = self.0.iter().position(|token| *token == Token::Code('.'))?;
-        let (width, decimals) = (self.0.len(), self.0.len() - point - 1);
+        let width = self.0.len();
+        let decimals = self.0.len() - point - 1;
         let zeros = self.0.iter().filter(|token| **token == Token::Digit('0')).count();
         let is_code = point > 1 && decimals > 0 && zeros + 1 == width && (0.0..1e15).contains(&number);
         is_code.then(|| format!("{number:0width$.decimals$}")).filter(|code| code.parse::<f64>() == Ok(number))
@@ -168,7 +173,8 @@ impl CellFormat {
         let text_of = |tokens: &[Token]| -> String {
             tokens.iter().filter_map(|token| if *token == Token::Code('%') { Some('%') } else { token.literal() }).collect()
         };
-        let (before, after) = (text_of(&tokens[..start]), text_of(&tokens[end..]));
+        let before = text_of(&tokens[..start]);
+        let after = text_of(&tokens[end..]);
         let has_own_sign =
             number < 0.0 && (position == 1 || has_conditions) && [&before, &after].iter().any(|text| text.contains(['-', '−', '(']));
         let is_filler = |letter: char| GROUP_MARKS.contains(&letter) || letter == '+' || (has_own_sign && "()-−".contains(letter));
@@ -176,7 +182,8 @@ impl CellFormat {
         if prefix.is_empty() && suffix.is_empty() {
             return None;
         }
-        let (unit, is_percent) = ([prefix.as_str(), suffix.as_str()].concat(), tokens.contains(&Token::Code('%')));
+        let unit = [prefix.as_str(), suffix.as_str()].concat();
+        let is_percent = tokens.contains(&Token::Code('%'));
         let is_currency = prefix.contains(CURRENCIES) || format.contains("[$") || CURRENCY_WORDS.contains(&prefix.as_str());
         let is_label = start == end
             || (unit.contains('%') && !is_percent)

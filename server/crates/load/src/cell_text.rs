@@ -51,7 +51,8 @@ pub(crate) fn moment_text(moment: &ExcelDateTime, shows: Shows) -> Option<String
 }
 
 pub(crate) fn duration_text(duration: SignedDuration) -> String {
-    let (sign, seconds) = (if duration.is_negative() { "-" } else { "" }, duration.as_secs().unsigned_abs());
+    let sign = if duration.is_negative() { "-" } else { "" };
+    let seconds = duration.as_secs().unsigned_abs();
     let fraction = fraction_text(duration.subsec_millis().unsigned_abs().into());
     format!("{sign}{:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
 }

@@ -143,7 +143,8 @@ pub(crate) fn find(survey: &Survey, readings: &IndexMap<String, Reading>, conver
         let is_ours = survey.reader.is_workbook() && tally.sheet_text.is_none();
         for pattern in &tally.patterns {
             budget::spend(16);
-            let (line, written) = (pattern.example.0, pattern.example.1.as_str());
+            let line = pattern.example.0;
+            let written = pattern.example.1.as_str();
             let Some(stored) = converter.stored(name, written, pattern.origin).map(text_of) else { continue };
             match compare(written, stored.as_deref(), reading) {
                 Some(ChangeKind::Zeros | ChangeKind::Marks | ChangeKind::Exponent) if is_ours => {}

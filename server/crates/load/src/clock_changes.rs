@@ -60,7 +60,8 @@ pub(crate) fn warning(column: &Column<'_>, reading: &Reading) -> Option<Question
         Reading::Serial(_) => Order::Year as usize,
         _ => return None,
     };
-    let (count, first) = (column.tally.unclear_times[order], column.tally.unclear_time[order].as_ref()?);
+    let count = column.tally.unclear_times[order];
+    let first = column.tally.unclear_time[order].as_ref()?;
     let what = format!(
         "times that occur twice or never since the clocks are changed, {count} in all, the first {first}; \
          they are read with the offset from before the change"

@@ -79,7 +79,9 @@ impl Column<'_> {
     /// Returns the likeliest decimal mark, with a question unless it is certain. A name never makes it certain: a temperature may be
     /// `2,700`, and `lat` a latency.
     pub(crate) fn mark(&self) -> (DecimalMark, Option<Question>) {
-        let (tally, written, is_sheet) = (self.tally, self.written_mark(), self.survey.reader.is_workbook());
+        let tally = self.tally;
+        let written = self.written_mark();
+        let is_sheet = self.survey.reader.is_workbook();
         // The numbers of a sheet are written with the mark that is given for all fields, which says nothing about its texts.
         let of_sheet = (is_sheet && tally.sheet_text.is_none()).then_some(DecimalMark::Point);
         let proven = if !is_sheet || tally.ambiguous_number.is_none() { only(fitting(DecimalMark::ALL, tally.numbers)) } else { None };
@@ -162,7 +164,8 @@ impl Column<'_> {
     pub(crate) fn borrowed_order_doubt(&self) -> Option<Question> {
         let example = self.borrowed_order().and(self.tally.ambiguous_date.as_ref())?;
         let choices = self.tally.fitting_orders().into_iter().map(|order| ("date-format", format!("{}={}", self.name, order.format())));
-        let (file, name) = (&self.survey.name, shown(self.name));
+        let file = &self.survey.name;
+        let name = shown(self.name);
         Some(Question::new(format!("{file}: the order of {example} in {name} is settled by only another column or file"), choices))
     }
 

@@ -22,7 +22,8 @@ pub(crate) fn is_needed(column: &Column<'_>) -> bool {
 /// Says where the format is not applied. `columns` has each column with the type of its field, and whether that is the load's choice.
 pub(crate) fn warnings(options: &Options, columns: &[(&Column<'_>, &str, bool)]) -> Vec<Question> {
     let Some(format) = options.common_date_format() else { return Vec::new() };
-    let (mut warnings, mut is_applied) = (Vec::new(), false);
+    let mut warnings = Vec::new();
+    let mut is_applied = false;
     for (column, field_type, is_chosen) in columns.iter().filter(|(column, ..)| !options.has_date_format(column.name)) {
         tandem_common::budget::spend(16);
         is_applied |= matches!(*field_type, "date" | "date_nanos");

@@ -134,7 +134,8 @@ impl Conversion {
     /// # Errors
     /// The file is no longer the one that was surveyed.
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<Batch> {
-        let (converter, mut batch) = (Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?, Batch::default());
+        let converter = Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?;
+        let mut batch = Batch::default();
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
             let is_skipped = matches!(row.content, Ok(Content::Skipped(_)));

@@ -253,7 +253,9 @@ impl<'a> Converter<'a> {
         if self.date_paths.is_empty() {
             return Ok(Cow::Borrowed(source));
         }
-        let (mut rewritten, mut copied, mut failure) = (String::new(), 0, None);
+        let mut rewritten = String::new();
+        let mut copied = 0;
+        let mut failure = None;
         visit_texts(source, "", 0, &|path| self.date_paths.contains(path), &mut |path, json| {
             let Some(field) = self.fields.get(path).filter(|field| field.is_date()) else { return };
             let is_given = field.format.is_some() || field.stored_format.is_some() || matches!(field.reading, Reading::Serial(_));

@@ -43,7 +43,8 @@ pub(crate) fn split<'a>(text: &'a str, delimiter: u8, is_last: bool, cells: &mut
 
 /// Returns the cells of a row that lose more than plain quotes, as `="007"` and `"a \"b\" c"` do: each as it is written, after its column.
 pub(crate) fn unwrapped(row: &str, delimiter: u8) -> Vec<(usize, &str)> {
-    let (mut found, mut column) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut column = 0;
     if row.contains("=\"") || row.contains("\\\"") {
         let count_signs = |text: &str| text.matches(['=', '\\']).count();
         visit_cells(row, delimiter, true, |cell, written| {
@@ -58,7 +59,8 @@ pub(crate) fn unwrapped(row: &str, delimiter: u8) -> Vec<(usize, &str)> {
 
 /// Calls `visit` with each cell of the first row, as it is read and as it is written.
 fn visit_cells<'a>(text: &'a str, delimiter: u8, is_last: bool, mut visit: impl FnMut(Cow<'a, str>, &'a str)) -> Split {
-    let (mut rest, is_aligned) = (text, delimiter == SPACES);
+    let mut rest = text;
+    let is_aligned = delimiter == SPACES;
     let delimiter = if is_aligned { b' ' } else { delimiter };
     loop {
         budget::tick();
@@ -91,10 +93,12 @@ enum Quoted<'a> {
 }
 
 fn quoted(inside: &str, delimiter: u8, is_last: bool) -> Quoted<'_> {
-    let (mut at, mut escapes) = (0, None);
+    let mut at = 0;
+    let mut escapes = None;
     while let Some(quote) = inside[at..].find('"').map(|found| at + found) {
         budget::tick();
-        let (cell, after) = (&inside[..quote], after_blanks(&inside[quote + 1..], delimiter));
+        let cell = &inside[..quote];
+        let after = after_blanks(&inside[quote + 1..], delimiter);
         if escapes == Some("\\\"") && cell.ends_with('\\') && !cell.ends_with("\\\\") {
             // A cell that has one such escape does not end at another, whatever follows it.
             at = quote + 1;

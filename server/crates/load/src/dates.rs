@@ -145,7 +145,10 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
         separator(&mut rest)?;
         first = part(&mut rest)?;
     }
-    let (one, second, other, third) = (separator(&mut rest)?, part(&mut rest)?, separator(&mut rest)?, part(&mut rest)?);
+    let one = separator(&mut rest)?;
+    let second = part(&mut rest)?;
+    let other = separator(&mut rest)?;
+    let third = part(&mut rest)?;
     let is_regular = (one == other && !one.starts_with([' ', ','])) || one == "年";
     let dates = match [first, second].map(|part| position_of(part, &MONTHS)) {
         [Some(month), _] => [date(third, month, second); 3],
@@ -169,7 +172,8 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
             (Some(clock.time), clock.offset)
         }
     };
-    let (is_numeric, has_dots) = (small(second).is_some() && first.parse::<u16>().is_ok(), one.starts_with('.'));
+    let is_numeric = small(second).is_some() && first.parse::<u16>().is_ok();
+    let has_dots = one.starts_with('.');
     let is_short = (first.len() < 4 || first.starts_with(char::is_alphabetic)) && third.len() < 4;
     let is_unpadded = first.len() == 4 && second.len() + third.len() < 4;
     let may_be_code = is_numeric && time.is_none() && ((is_short && one != "/") || (is_unpadded && one == "."));
@@ -250,7 +254,8 @@ fn read_time(mut rest: &str) -> Option<Clock> {
         rest = rest.strip_prefix(marks)?;
         digits(&mut rest)
     };
-    let (minute, second) = (after(&[':'])?, after(&[':']));
+    let minute = after(&[':'])?;
+    let second = after(&[':']);
     let nanos = after(&['.', ',']).map_or(Some(0), |fraction| format!("{fraction:0<9.9}").parse().ok())?;
     let has_gap = rest.starts_with(' ');
     rest = rest.trim_start();
@@ -259,7 +264,8 @@ fn read_time(mut rest: &str) -> Option<Clock> {
         rest = rest[2..].trim_start();
     }
     let time = Time::new(hour, small(minute)?, second.map_or(Some(0), small)?, nanos).ok()?;
-    let (mut is_certain_in_iso, mut may_be_range) = (minute.len() == 2 || second.is_some(), false);
+    let mut is_certain_in_iso = minute.len() == 2 || second.is_some();
+    let mut may_be_range = false;
     let offset = match rest.trim_start_matches("UTC").trim_start_matches("GMT") {
         _ if rest.is_empty() => None,
         "" | "Z" => Some(Offset::UTC),
@@ -267,7 +273,8 @@ fn read_time(mut rest: &str) -> Option<Clock> {
             let number = signed.strip_prefix(['+', '-'])?.replace(':', "");
             let (hours, minutes) = number.split_at_checked(if number.len() > 2 { number.len() - 2 } else { number.len() })?;
             let minutes = 60 * i32::from(small(hours)?) + if minutes.is_empty() { 0 } else { i32::from(small(minutes)?) };
-            let (is_named, is_west) = (signed.len() < rest.len(), signed.starts_with('-'));
+            let is_named = signed.len() < rest.len();
+            let is_west = signed.starts_with('-');
             let is_in_use = if is_west { minutes <= 12 * 60 && minutes % 30 == 0 } else { minutes <= 14 * 60 && minutes % 15 == 0 };
             // Zones have had other offsets in the past, which programs write with the seconds of the time.
             is_certain_in_iso &= is_named || (hours.len() == 2 && (is_in_use || (second.is_some() && minutes <= 14 * 60)));

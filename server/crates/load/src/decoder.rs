@@ -109,7 +109,9 @@ impl Decoder {
         } else if let Some(named) = named {
             self.encoding = Some(named.name());
         } else if charset::is_binary(bytes) {
-            return Err(Error::illegal_argument("the file is not text; for UTF-16 without a byte order mark, pass --encoding utf-16le or utf-16be"));
+            return Err(Error::illegal_argument(
+                "the file is not text; for UTF-16 without a byte order mark, pass --encoding utf-16le or utf-16be",
+            ));
         }
         Ok(())
     }

@@ -175,7 +175,8 @@ fn score(rows: &[Row<'_>]) -> Option<usize> {
         let has_tight_comma = cell.matches(',').count() > cell.matches(", ").count();
         !(has_tight_comma || cell.contains(['|', ';', '\t']) || cell.ends_with('"')) || Kind::of(cell).is_value()
     };
-    let (mut cells, mut clean) = (0, 0);
+    let mut cells = 0;
+    let mut clean = 0;
     for row in split() {
         let is_quoted = |cell: &str| row.text.split(cell).nth(1).is_some_and(|after| after.starts_with('"'));
         cells += row.cells.len();

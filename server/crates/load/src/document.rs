@@ -69,7 +69,8 @@ impl<'a> Document<'a> {
         }
         let outer = members(text).ok_or("it is not strict JSON")?;
         let inner = outer.get(SOURCE).and_then(|source| members(source.get()));
-        let (has_source, mut document) = (inner.is_some(), Self::default());
+        let has_source = inner.is_some();
+        let mut document = Self::default();
         document.index = outer.get(INDEX).copied().and_then(id_of);
         let is_hit = has_source || outer.contains_key(INDEX);
         let is_data = |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());
@@ -79,7 +80,8 @@ impl<'a> Document<'a> {
         };
         document.left_out.extend(["fields", "highlight", "inner_hits"].into_iter().filter(has_values).map(str::to_owned));
         let beside = outer.into_iter().filter(|(name, _)| !has_source || (name != SOURCE && !OF_THE_SEARCH.contains(&name.as_str())));
-        let (mut kept, inner) = (Members::new(), inner.into_iter().flatten().map(|member| (member, false)));
+        let mut kept = Members::new();
+        let inner = inner.into_iter().flatten().map(|member| (member, false));
         for ((name, value), is_hit) in beside.map(|member| (member, is_hit)).chain(inner) {
             match name.as_str() {
                 ID => document.id = document.id.or_else(|| id_of(value)),

@@ -33,7 +33,8 @@ pub(crate) fn of_last_zero(column: &Column<'_>) -> Option<Question> {
 }
 
 fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
-    let (tally, is_whole) = (column.tally, field_type == "long");
+    let tally = column.tally;
+    let is_whole = field_type == "long";
     // A program writes all fractions equally long, or each as short as it can be. The numbers of a sheet are written by us.
     let is_uneven = tally.has_tenths && !tally.has_measures && !column.survey.reader.is_workbook() && !names::is_amount(column.name);
     let is_money = tally.currency.is_some() || names::is_amount(column.name);
@@ -60,7 +61,8 @@ fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
 }
 
 fn of_addresses(column: &Column<'_>) -> Option<Question> {
-    let (tally, name) = (column.tally, column.name);
+    let tally = column.tally;
+    let name = column.name;
     let may_group = matches!(column.survey.reader.delimiter(), Some(b';' | b'\t')) || column.given_mark == Some(DecimalMark::Comma);
     let are_numbers = tally.numbers[DecimalMark::Comma as usize] == tally.values;
     let is_doubtful = are_numbers && (may_group || names::is_amount(name)) && !names::is_address(name);
@@ -73,7 +75,8 @@ fn of_addresses(column: &Column<'_>) -> Option<Question> {
 }
 
 fn of_dates(column: &Column<'_>) -> Option<Question> {
-    let (tally, name) = (column.tally, column.name);
+    let tally = column.tally;
+    let name = column.name;
     let is_named = names::is_day(name) || names::is_event(name);
     // The name does not say of which calendar `25/12/2567` is, so it counts only where nothing is rewritten.
     if let Some(date) = &tally.unusual_year
@@ -100,7 +103,9 @@ fn of_dates(column: &Column<'_>) -> Option<Question> {
     };
     // What expires in `31` is unlikely to have done so in 1931.
     match column.doubtful_century(order) {
-        Some(date) if column.given_format.is_none() && names::is_deadline(name) => Some(column.question(&format!("{date}, whose year would be before 1970"), [("type", format!("{name}=date"))])),
+        Some(date) if column.given_format.is_none() && names::is_deadline(name) => {
+            Some(column.question(&format!("{date}, whose year would be before 1970"), [("type", format!("{name}=date"))]))
+        }
         _ => column.reversed_dots(),
     }
 }

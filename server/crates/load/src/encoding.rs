@@ -10,7 +10,8 @@ use oem_cp::code_table_type::TableType;
 use tandem_common::{Error, Result, budget, charset};
 
 /// The Latin code pages that `chardetng` can answer, apart from windows-1252.
-const AMBIGUOUS_LATIN: [&str; 7] = ["windows-1250", "windows-1254", "windows-1257", "windows-1258", "ISO-8859-2", "ISO-8859-4", "ISO-8859-13"];
+const AMBIGUOUS_LATIN: [&str; 7] =
+    ["windows-1250", "windows-1254", "windows-1257", "windows-1258", "ISO-8859-2", "ISO-8859-4", "ISO-8859-13"];
 /// How many cells are searched for an example of what an encoding gives.
 const EXAMPLE_CELLS_MAX: usize = 1_000;
 
@@ -107,7 +108,12 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static Encoding, Option<Question>
     let mut readings = cells.take(EXAMPLE_CELLS_MAX).map(|cell| candidates.map(|encoding| encoding.decode_without_bom_handling(cell).0));
     let text = match readings.find(|[as_guessed, as_western]| as_guessed != as_western) {
         Some([as_guessed, as_western]) => {
-            format!("its encoding is not certain: a cell is {} in {}, and {} in windows-1252", shown(&as_guessed), guessed.name(), shown(&as_western))
+            format!(
+                "its encoding is not certain: a cell is {} in {}, and {} in windows-1252",
+                shown(&as_guessed),
+                guessed.name(),
+                shown(&as_western)
+            )
         }
         None => format!("its encoding is not certain: it may be {}, windows-1252 or another Latin code page", guessed.name()),
     };

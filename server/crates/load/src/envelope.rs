@@ -70,9 +70,12 @@ impl Contents {
     }
 
     fn add(&mut self, object: &str, prefix: &str, depth: usize) {
-        let (mut rest, mut objects, mut members) = (&object[1..], 0, 0);
+        let mut rest = &object[1..];
+        let mut objects = 0;
+        let mut members = 0;
         while let Some((name, value)) = member(after_commas(rest)) {
-            let (path, length) = (format!("{prefix}{name}"), value_length(value, true).unwrap_or(value.len()));
+            let path = format!("{prefix}{name}");
+            let length = value_length(value, true).unwrap_or(value.len());
             match value.strip_prefix('[').map(|items| items.trim_start().starts_with('{')) {
                 Some(true) => self.arrays.push(path),
                 None if value.starts_with('{') && depth < DEPTH_MAX => self.add(&value[..length], &format!("{path}."), depth + 1),
@@ -270,7 +273,8 @@ impl Records {
             (b'}', Some(_)) => drop(self.open.pop()),
             (_, Some(prefix)) => {
                 let Some((name, value)) = member(text) else { return record(text, 0, None, is_last) };
-                let (path, start) = (format!("{prefix}{name}"), text.len() - value.len());
+                let path = format!("{prefix}{name}");
+                let start = text.len() - value.len();
                 if self.path.strip_prefix(prefix.as_str()) == Some(MEMBERS) {
                     return record(text, start, Some(name), is_last);
                 } else if path == self.path && value.starts_with('[') {

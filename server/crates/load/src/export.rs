@@ -103,7 +103,8 @@ pub(crate) fn fill_in(mapping: &mut Map<String, Value>, properties: &Value, know
     let has_fields = |definition: &Value| definition["type"].as_str().is_none_or(is_object) && definition["enabled"] != false;
     for (name, definition) in properties {
         budget::tick();
-        let (known, present) = (&known["properties"][name], own.get(name));
+        let known = &known["properties"][name];
+        let present = own.get(name);
         if known.is_null() && present.is_none() {
             own.insert(name.clone(), definition.clone());
         } else if definition["properties"].is_object() && has_fields(known) && present.is_none_or(has_fields) {

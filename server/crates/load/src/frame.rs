@@ -34,7 +34,10 @@ pub(crate) fn header(row: &str) -> Option<Vec<String>> {
 
 /// Returns the member of an object that has the rows, and the first member that is neither rows nor columns. The object may be cut off.
 pub(crate) fn find(object: &str) -> Option<(String, Option<String>)> {
-    let (mut rest, mut has_columns, mut rows, mut others) = (&object[1..], false, None, Vec::new());
+    let mut rest = &object[1..];
+    let mut has_columns = false;
+    let mut rows = None;
+    let mut others = Vec::new();
     let mut is_sheet = false;
     while let Some((name, after)) = member(after_commas(rest)) {
         let (value, next) = after.split_at(value_length(after, true)?);

@@ -34,14 +34,16 @@ pub(crate) fn find(rows: &[Row<'_>], known: &[String]) -> Start {
     let mut position = full;
     // Rows that fill fewer columns belong to the table too, unless names stand between them and it.
     while position > 0 && rows[position - 1].touches(&rows[position]) && !Votes::of(&rows[position..]).is_header() {
-        let (above, votes) = (&rows[position - 1], Votes::of(&rows[position - 1..]));
+        let above = &rows[position - 1];
+        let votes = Votes::of(&rows[position - 1..]);
         let is_remark = above.text.starts_with('#') || above.cell(0).ends_with(':');
         if is_remark || (above.filled() < 2 && !votes.is_data() && !(has_no_header && votes.names == 0)) {
             break;
         }
         position -= 1;
     }
-    let (row, votes) = (&rows[position], Votes::of(&rows[position..]));
+    let row = &rows[position];
+    let votes = Votes::of(&rows[position..]);
     let has_numbered_fields = !known.is_empty() && known.iter().all(|name| name.starts_with("column_"));
     let verdict = match votes.verdict() {
         _ if has_numbered_fields && !votes.is_header() => Verdict::Data,
@@ -142,7 +144,8 @@ fn first_full_row(rows: &[Row<'_>]) -> usize {
 
 /// Returns the position of a row soon after `first` that names the columns better, or else `first`.
 fn below_titles(rows: &[Row<'_>], first: usize) -> usize {
-    let (upper, upper_votes) = (&rows[first], Votes::of(&rows[first..]));
+    let upper = &rows[first];
+    let upper_votes = Votes::of(&rows[first..]);
     let is_better = |position: &usize| {
         let row = &rows[*position];
         let is_fuller = rows[first..*position].iter().all(|above| above.filled() < row.filled());

@@ -2,7 +2,9 @@
 
 /// Returns the length of the value at the beginning of `text`; `None` if it may go on.
 pub(crate) fn value_length(text: &str, is_last: bool) -> Option<usize> {
-    let (mut depth, mut is_in_string, mut is_escaped) = (0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     tandem_common::budget::tick();
     for (at, byte) in text.bytes().enumerate() {
         match byte {

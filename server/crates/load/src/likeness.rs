@@ -31,7 +31,8 @@ fn shape(cell: &str) -> Vec<char> {
 /// Whether a cell is more than a word, and is written as others of its column are: with their words and capitals, as `Ann Lee` above
 /// `Bo Fox`, or with one of their signs, as `Alt+F` above `Ctrl+Z`.
 pub(crate) fn blends_in(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
-    let (own, others) = (shape(cell), || below.iter().map(|row| row.cell(column)));
+    let own = shape(cell);
+    let others = || below.iter().map(|row| row.cell(column));
     let is_phrase = own.iter().any(|class| !class.is_alphanumeric() && *class != '_');
     let sign = cell.chars().find(|sign| sign.is_ascii_punctuation() && !SIGNS_OF_NAMES.contains(*sign));
     (is_phrase && 8 * others().filter(|other| shape(other) == own).count() > below.len())
@@ -53,7 +54,8 @@ pub(crate) fn is_like_column<'a>(cell: &'a str, column: usize, below: &'a [Row<'
         pattern
     };
     let prefix = |cell: &'a str| cell.split_once(['_', '-', '.', '/', ':']).map(|(prefix, _)| prefix).filter(|prefix| prefix.len() > 1);
-    let (own_digits, own_pattern) = (digits(cell), pattern(cell));
+    let own_digits = digits(cell);
+    let own_pattern = pattern(cell);
     let others = below.iter().map(|row| row.cell(column));
     let is_alike = |other: &&'a str| {
         (own_digits.contains(&true) && (digits(other) == own_digits || (own_pattern.len() > 2 && pattern(other) == own_pattern)))

@@ -32,7 +32,8 @@ pub(crate) fn access_cells(line: &str) -> Option<Vec<Cow<'_, str>>> {
 
 /// Returns what stands in the quotes at the beginning of a text, and the rest.
 fn quoted(text: &str) -> Option<(&str, &str)> {
-    let (inside, mut is_escaped) = (text.strip_prefix('"')?, false);
+    let inside = text.strip_prefix('"')?;
+    let mut is_escaped = false;
     let end = inside.bytes().position(|byte| {
         let is_end = byte == b'"' && !is_escaped;
         is_escaped = byte == b'\\' && !is_escaped;

@@ -24,7 +24,8 @@ pub(crate) struct Markup {
 /// Calls `visit` with the name, without its prefix, of each element of a part, up to any damage.
 fn visit_elements(archive: &mut ZipArchive<impl Read + Seek>, path: &str, visit: &mut dyn FnMut(&[u8], &BytesStart<'_>)) {
     let Ok(part) = archive.by_name(path) else { return };
-    let (mut reader, mut buffer) = (Reader::from_reader(BufReader::new(part.take(XML_BYTES_MAX))), Vec::new());
+    let mut reader = Reader::from_reader(BufReader::new(part.take(XML_BYTES_MAX)));
+    let mut buffer = Vec::new();
     loop {
         budget::tick();
         match reader.read_event_into(&mut buffer) {
@@ -55,7 +56,8 @@ fn advance(next: &mut u32, element: &BytesStart<'_>, repeats: &str) -> Range<u32
 
 /// Returns the path of a sheet in an XLSX.
 fn path_of(archive: &mut ZipArchive<impl Read + Seek>, sheet: &str) -> Option<String> {
-    let (mut id, mut target) = (None, None);
+    let mut id = None;
+    let mut target = None;
     visit_elements(archive, "xl/workbook.xml", &mut |name, element| {
         if name == b"sheet" && attribute(element, "name").as_deref() == Some(sheet) {
             id = attribute(element, "id");
@@ -72,7 +74,9 @@ fn path_of(archive: &mut ZipArchive<impl Read + Seek>, sheet: &str) -> Option<St
 impl Markup {
     pub(crate) fn of_xlsx(file: impl Read + Seek, sheet: &str) -> Option<Self> {
         let mut archive = ZipArchive::new(file).ok()?;
-        let (path, mut markup, mut line) = (path_of(&mut archive, sheet)?, Self::default(), 0_u32);
+        let path = path_of(&mut archive, sheet)?;
+        let mut markup = Self::default();
+        let mut line = 0_u32;
         let is_hidden = |element: &BytesStart<'_>| matches!(attribute(element, "hidden").as_deref(), Some("1" | "true"));
         visit_elements(&mut archive, &path, &mut |name, element| match name {
             b"row" => {
@@ -96,8 +100,12 @@ impl Markup {
     }
 
     pub(crate) fn of_ods(file: impl Read + Seek, sheet: &str) -> Option<Self> {
-        let (mut archive, mut markup, mut is_inside) = (ZipArchive::new(file).ok()?, Self::default(), false);
-        let (mut next_row, mut next_column, mut next_cell) = (0_u32, 0_u32, 0_u32);
+        let mut archive = ZipArchive::new(file).ok()?;
+        let mut markup = Self::default();
+        let mut is_inside = false;
+        let mut next_row = 0_u32;
+        let mut next_column = 0_u32;
+        let mut next_cell = 0_u32;
         let is_hidden = |element: &BytesStart<'_>| attribute(element, "visibility").is_some_and(|visibility| visibility != "visible");
         visit_elements(&mut archive, "content.xml", &mut |name, element| match name {
             b"table" => is_inside = attribute(element, "name").as_deref() == Some(sheet),
@@ -116,7 +124,8 @@ impl Markup {
                 next_cell = 0;
             }
             b"table-cell" | b"covered-table-cell" => {
-                let (row, column) = (next_row.saturating_sub(1), advance(&mut next_cell, element, "number-columns-repeated").start);
+                let row = next_row.saturating_sub(1);
+                let column = advance(&mut next_cell, element, "number-columns-repeated").start;
                 if let Some(rows @ 2..) = number(element, "number-rows-spanned") {
                     markup.merged.push(Dimensions { start: (row, column), end: (row.saturating_add(rows - 1), column) });
                 }

@@ -53,7 +53,8 @@ impl Target<'_> {
 
     /// Says what is lost in the index, but is too common for a warning.
     pub(crate) fn notes(&self) -> Vec<String> {
-        let (name, traits) = (shown(self.column.name), &self.column.tally.traits);
+        let name = shown(self.column.name);
+        let traits = &self.column.tally.traits;
         let is_cut = |seen: &&Sighting| match self.field_type {
             "date" => true,
             // A date format is applied in milliseconds.
@@ -61,7 +62,8 @@ impl Target<'_> {
             _ => false,
         };
         let time = traits.sightings.iter().filter(|seen| seen.kind == Trait::BelowMillis).find(is_cut).map(|seen| {
-            let (example, line) = (shown(&seen.written), seen.line);
+            let example = shown(&seen.written);
+            let line = seen.line;
             let advice = if self.field_type == "date" { "; in a new index, --type FIELD=date_nanos keeps them" } else { "" };
             format!("digits below a millisecond are not indexed in {name}, such as those of {example} in line {line}{advice}")
         });
@@ -157,9 +159,13 @@ impl Target<'_> {
     /// Counts the values with a trait that they keep.
     fn say(&self, is_wanted: impl Fn(&Sighting) -> bool, fate: &str) -> Option<Question> {
         let all: Vec<&Sighting> = self.column.tally.traits.sightings.iter().filter(|seen| is_wanted(seen) && self.keeps(seen)).collect();
-        let (first, count) = (all.first()?, all.iter().fold(0_u64, |sum, seen| sum.saturating_add(seen.count.0)));
-        let (file, name, field_type) = (&self.column.survey.name, shown(self.column.name), self.field_type);
-        let (example, line) = (shown(&first.written), first.line);
+        let first = all.first()?;
+        let count = all.iter().fold(0_u64, |sum, seen| sum.saturating_add(seen.count.0));
+        let file = &self.column.survey.name;
+        let name = shown(self.column.name);
+        let field_type = self.field_type;
+        let example = shown(&first.written);
+        let line = first.line;
         let text = format!("{file}: {name} is {field_type}, so values such as {example} in line {line} {fate}, {count} in all");
         Some(Question { text, choices: Vec::new() })
     }
@@ -216,8 +222,10 @@ impl Target<'_> {
     }
 
     fn of_lengths(&self) -> Option<Question> {
-        let ((length, line), limit) = (self.column.tally.traits.longest, self.definition["ignore_above"].as_u64()?);
-        let (file, name) = (&self.column.survey.name, shown(self.column.name));
+        let (length, line) = self.column.tally.traits.longest;
+        let limit = self.definition["ignore_above"].as_u64()?;
+        let file = &self.column.survey.name;
+        let name = shown(self.column.name);
         let text = format!("{file}: {name} ignores values above {limit} characters, so no search finds that in line {line}, of {length}");
         (length as u64 > limit).then_some(Question { text, choices: Vec::new() })
     }

@@ -118,7 +118,8 @@ fn scaled(json: &str, exponent: i32) -> Option<String> {
     }
     format!("{json}e{exponent}").parse::<f64>().ok().filter(|number| number.is_finite() && *number != 0.0)?;
     let whole_digits = significant.len() as i32 - fraction.len() as i32 + exponent;
-    let (digits, places) = (significant.trim_end_matches('0'), whole_digits.unsigned_abs() as usize);
+    let digits = significant.trim_end_matches('0');
+    let places = whole_digits.unsigned_abs() as usize;
     Some(match digits.split_at_checked(places) {
         _ if whole_digits <= 0 => format!("{sign}0.{}{digits}", "0".repeat(places)),
         Some((before, after)) if !after.is_empty() => format!("{sign}{before}.{after}"),

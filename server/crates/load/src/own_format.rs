@@ -92,14 +92,16 @@ pub(crate) fn needs_rewriting(column: &Column<'_>, definition: &Value) -> bool {
 /// Counts the dates that are indexed as another time than they seem to mean, and those that the format does not take.
 pub(crate) fn findings(column: &Column<'_>, definition: &Value, converter: Option<&Converter<'_>>) -> Findings {
     let (Some(format), Some(format_name)) = (OwnFormat::to_compare(definition), of(definition)) else { return Findings::default() };
-    let (name, tally) = (column.name, column.tally);
+    let name = column.name;
+    let tally = column.tally;
     let settled = column.proven_order().or_else(|| column.borrowed_order());
     // Dates with dots may begin with the year if a format says so.
     let is_possible =
         |order: &Order| settled.is_none_or(|settled| settled == *order || (*order == Order::Year && tally.dotted_dates.0 > 0));
     let orders: Vec<Order> = Order::ALL.into_iter().filter(is_possible).collect();
     let is_said = column.given_format == Some(format_name);
-    let (mut misread, mut untaken) = (Vec::new(), Vec::new());
+    let mut misread = Vec::new();
+    let mut untaken = Vec::new();
     for pattern in tally.patterns.iter().filter(|pattern| !is_missing(&pattern.example.1)) {
         budget::spend(16);
         let text = pattern.example.1.as_str();
@@ -131,7 +133,10 @@ pub(crate) fn findings(column: &Column<'_>, definition: &Value, converter: Optio
         let formats: indexmap::IndexSet<&str> =
             helpful.map(|order| if tally.has_respelled_dates { order.format() } else { "yyyy-MM-dd" }).collect();
         let advice = if formats.is_empty() { "; a new index, with a field of another format, takes them as they are meant" } else { "" };
-        let (file, field, format_name, example) = (&column.survey.name, shown(name), shown(format_name), shown(example));
+        let file = &column.survey.name;
+        let field = shown(name);
+        let format_name = shown(format_name);
+        let example = shown(example);
         let text = format!(
             "{file}: {field} has the format {format_name}, and dates such as {example} in line {line} {fate}, {count} in all{advice}"
         );

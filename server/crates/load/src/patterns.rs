@@ -71,7 +71,8 @@ fn signs_of(text: &str) -> u32 {
         return 0;
     }
     let digits = |byte: &&u8| byte.is_ascii_digit();
-    let (leading, trailing) = (bytes.iter().take_while(digits).count(), bytes.iter().rev().take_while(digits).count());
+    let leading = bytes.iter().take_while(digits).count();
+    let trailing = bytes.iter().rev().take_while(digits).count();
     let has_fraction = bytes.iter().rev().nth(trailing).is_some_and(|mark| b".,".contains(mark));
     let traits = [
         true,
@@ -102,7 +103,8 @@ impl<'a> Sorter<'a> {
 
     /// Counts a value of the field `name`.
     pub(crate) fn add(&mut self, patterns: &mut Vec<Pattern>, name: &str, text: &str, origin: Origin, line: u64) {
-        let (outcomes, own) = (self.outcomes(name, text), signs_of(text));
+        let outcomes = self.outcomes(name, text);
+        let own = signs_of(text);
         let find = |signs: u32| patterns.iter().position(|seen| seen.signs == signs && seen.outcomes == outcomes && seen.origin == origin);
         let signs = if patterns.len() < PATTERNS_MAX || find(own).is_some() { own } else { u32::MAX };
         let position = find(signs).unwrap_or(patterns.len());

@@ -92,7 +92,8 @@ impl Plan {
     /// # Errors
     /// An option names a field that no file has, or is malformed.
     pub fn new(surveys: &[Survey], options: &Options, destination: Destination<'_>) -> Result<Plan> {
-        let (columns, given) = (columns_of(surveys, options)?, by_field(&options.types));
+        let columns = columns_of(surveys, options)?;
+        let given = by_field(&options.types);
         let exports: Vec<_> = surveys.iter().filter_map(|survey| Some((survey, header_of(survey, options)?))).collect();
         let exported = exports.iter().flat_map(|(survey, _)| survey.fields.keys().map(String::as_str));
         let updated = surveys.iter().flat_map(|survey| survey.updated.keys().map(String::as_str));
@@ -206,7 +207,8 @@ fn filled_fields(surveys: &[Survey]) -> Vec<&str> {
 }
 
 fn columns_of<'a>(surveys: &'a [Survey], options: &'a Options) -> Result<IndexMap<&'a str, Vec<Column<'a>>>> {
-    let (everywhere, mut columns) = (Evidence::of(surveys), IndexMap::<_, Vec<_>>::new());
+    let everywhere = Evidence::of(surveys);
+    let mut columns = IndexMap::<_, Vec<_>>::new();
     for survey in surveys.iter().filter(|survey| header_of(survey, options).is_none()) {
         let evidence = Evidence::of(std::slice::from_ref(survey)).or(everywhere);
         for (name, tally) in survey.fields.iter().filter(|(name, _)| !is_metadata(survey, name)) {
@@ -276,7 +278,8 @@ impl<'a> Planner<'a> {
 
     /// Returns the type of a field; `None` if it has no values, or a parent takes them.
     fn add_field(&mut self, name: &'a str) -> Option<&'a str> {
-        let (existing, columns) = (self.destination.mapping, self.columns(name));
+        let existing = self.destination.mapping;
+        let columns = self.columns(name);
         let known = definition_of(existing, name);
         let given = self.given.get(name).copied().or(self.options.has_date_format(name).then_some("date"));
         let takes_all = |parent: &str| self.given.get(parent).map_or_else(|| self.has_values(parent), |given| !is_object(given));
@@ -311,7 +314,9 @@ impl<'a> Planner<'a> {
     fn add_export(&mut self, survey: &Survey, header: &ExportHeader) {
         let Destination { mapping: known, exists } = self.destination;
         if survey.rows.0 < header.documents {
-            let (name, rows, all) = (&survey.name, survey.rows, header.documents);
+            let name = &survey.name;
+            let rows = survey.rows;
+            let all = header.documents;
             self.warn(format!("{name}: it has {rows} of the {all} documents that were exported, so it may be cut off"));
         }
         if header.lacks_mapping && !exists && known["properties"].is_null() && self.given.is_empty() {
@@ -373,7 +378,8 @@ impl<'a> Planner<'a> {
     }
 
     fn add_file(&mut self, survey: &Survey, chosen: &IndexMap<&str, &str>) -> Result<()> {
-        let (questions, mut conversion) = (self.plan.questions.len(), Conversion::new(survey, self.options));
+        let questions = self.plan.questions.len();
+        let mut conversion = Conversion::new(survey, self.options);
         for name in survey.fields.keys() {
             budget::tick();
             let column = self.columns(name).iter().find(|column| std::ptr::eq(column.survey, survey));
@@ -501,7 +507,8 @@ impl<'a> Planner<'a> {
     }
 
     fn reading(&mut self, column: &Column<'_>, field_type: &str, conversion: &mut Conversion) -> Reading {
-        let (name, is_whole) = (column.name, WHOLE_TYPES.contains(&field_type));
+        let name = column.name;
+        let is_whole = WHOLE_TYPES.contains(&field_type);
         let known = definition_of(self.destination.mapping, name);
         let is_lenient = known["ignore_malformed"] == true || definition_of(&self.plan.mappings, name)["ignore_malformed"] == true;
         if is_lenient {

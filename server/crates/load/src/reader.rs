@@ -242,7 +242,8 @@ impl Reader {
         if head.is_whole && head.text.trim().is_empty() {
             return Err(Error::illegal_argument("the file is empty"));
         }
-        self.export = if matches!(options.format, None | Some(Format::Json | Format::Ndjson)) { ExportHeader::read(head.text) } else { None };
+        self.export =
+            if matches!(options.format, None | Some(Format::Json | Format::Ndjson)) { ExportHeader::read(head.text) } else { None };
         if self.export.is_some() {
             self.format = Some(Format::Ndjson);
             return Ok(());

@@ -137,7 +137,8 @@ impl Remarks {
         for (column, written) in written {
             let Some(cell) = cells.get(column).filter(|cell| !cell.is_empty()) else { continue };
             self.columns.resize_with(self.columns.len().max(column + 1), ColumnRemarks::default);
-            let (remarks, kind) = (&mut self.columns[column].remarks, ChangeKind::Unwrapped);
+            let remarks = &mut self.columns[column].remarks;
+            let kind = ChangeKind::Unwrapped;
             let position = remarks.iter().position(|remark| remark.kind == kind).unwrap_or(remarks.len());
             if position == remarks.len() {
                 remarks.push(Remark {

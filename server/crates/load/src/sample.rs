@@ -100,7 +100,9 @@ pub(crate) struct Head<'a> {
 
 impl<'a> Head<'a> {
     pub(crate) fn rows(self, delimiter: u8, skipped_lines: u64) -> Vec<Row<'a>> {
-        let (mut rest, mut rows, mut line) = (self.text, Vec::<Row<'a>>::new(), 1);
+        let mut rest = self.text;
+        let mut rows = Vec::<Row<'a>>::new();
+        let mut line = 1;
         while !rest.is_empty() && rows.len() < ROWS_MAX {
             let mut cells = Vec::new();
             let length = match csv::split(rest, delimiter, self.is_whole, &mut cells) {

@@ -27,7 +27,8 @@ impl ShortRows {
     }
 
     pub(crate) fn describe(&self) -> Option<String> {
-        let (line, count) = (self.first_line?, self.count);
+        let line = self.first_line?;
+        let count = self.count;
         Some(format!("rows with fewer cells than the table are taken to lack the last ones, {count} in all, the first in line {line}"))
     }
 

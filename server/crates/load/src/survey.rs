@@ -121,7 +121,8 @@ impl Survey {
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<()> {
         self.content.add(chunk);
         let mut reader = std::mem::take(&mut self.reader);
-        let (mut changes, mut sorter) = (ClockChanges::new(options), Sorter::new(options, &self.own_formats));
+        let mut changes = ClockChanges::new(options);
+        let mut sorter = Sorter::new(options, &self.own_formats);
         let read = reader.read(chunk, is_last, options, &mut |row| self.add(row, &mut changes, &mut sorter));
         reader.remarks.mark_texts(&mut self.fields, reader.table.first_line);
         self.reader = reader;
@@ -176,7 +177,8 @@ impl Survey {
                 self.metadata.extend(document.left_out.into_iter().chain(document.id.as_ref().map(|_| ID.to_owned())));
                 self.renamed.extend(document.renamed);
                 self.ids.add(line, document.index.as_deref(), document.id.as_deref());
-                let (id, routing) = (document.id, document.routing);
+                let id = document.id;
+                let routing = document.routing;
                 let index = document.index;
                 self.keep(line, text, as_shown, || Parts::Document { source: document.source.into_owned(), id, routing, index });
                 document.fields

@@ -73,7 +73,8 @@ impl Table {
             Some(line) => Start { position: 0, is_header: line > 0, is_assumed: line > 0 && top.line != line, question: None },
             None => header::find(&rows, known),
         };
-        let (first, below) = (&rows[start.position], &rows[start.position + 1..]);
+        let first = &rows[start.position];
+        let below = &rows[start.position + 1..];
         // A word above a date of a workbook is a name.
         let is_above_date =
             |next: &Row<'_>| (0..first.cells.len()).any(|at| first.kind(at) == Kind::Text && begins_like_iso(next.cell(at)));
@@ -158,7 +159,8 @@ fn has_row_names(header: &Row<'_>, below: &[Row<'_>], delimiter: u8) -> bool {
 
 /// Makes names that a mapping takes, each once. A dot stays where it can stand for an object.
 pub(crate) fn field_names(header: &[String]) -> Vec<String> {
-    let (all, mut taken) = (header.iter().map(String::as_str).collect::<BTreeSet<_>>(), BTreeMap::<String, usize>::new());
+    let all = header.iter().map(String::as_str).collect::<BTreeSet<_>>();
+    let mut taken = BTreeMap::<String, usize>::new();
     let name_of = |(position, cell): (usize, &String)| {
         budget::spend(cell.len());
         let is_path = cell.split('.').all(|part| !part.is_empty() && part.trim() == part)

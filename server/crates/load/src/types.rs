@@ -65,7 +65,9 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
         let note = format!("{} of {values} values are not {what}{such_as}; the type {field_type} would refuse their rows", values - count);
         return ("text", if count >= values / 2 && count > 0 { note } else { String::new() });
     }
-    let (is_version, is_day, is_code) = (names::is_version(name), names::is_day(name), names::is_code(name));
+    let is_version = names::is_version(name);
+    let is_day = names::is_day(name);
+    let is_code = names::is_code(name);
     // What a phone has cost is no phone number.
     let is_code = is_code && !(names::is_phone(name) && total(|tally| tally.prices) == values);
     let first = example(|tally| &tally.first);

@@ -43,9 +43,13 @@ impl Votes {
     pub(crate) fn of(rows: &[Row<'_>]) -> Votes {
         let Some((row, below)) = rows.split_first().map(|(row, below)| (row, first_block(below))) else { return Votes::default() };
         let is_year = |cell: &str| cell.parse().is_ok_and(|year: u16| (1800..2200).contains(&year));
-        let (mut votes, mut years, mut other_values, mut gaps) = (Votes { filled: row.filled(), ..Votes::default() }, 0, 0, 0);
+        let mut votes = Votes { filled: row.filled(), ..Votes::default() };
+        let mut years = 0;
+        let mut other_values = 0;
+        let mut gaps = 0;
         for (column, usual) in column_kinds(row.cells.len(), below).into_iter().enumerate() {
-            let (cell, kind) = (row.cell(column), row.kind(column));
+            let cell = row.cell(column);
+            let kind = row.kind(column);
             let recurs = || below.iter().any(|other| other.cell(column) == cell && !repeats(row, other));
             votes.usual_names += usize::from(words::is_usual_name(cell) && kind == Kind::Text && !recurs());
             match (kind, usual) {

@@ -43,7 +43,8 @@ fn is_in(list: &str, word: &str) -> bool {
 
 /// Splits `nextPage_token 2` into its three words, in lower case.
 pub(crate) fn split(name: &str) -> Vec<String> {
-    let (mut spaced, mut follows_small) = (String::new(), false);
+    let mut spaced = String::new();
+    let mut follows_small = false;
     for letter in name.chars() {
         if follows_small && letter.is_uppercase() {
             spaced.push(' ');

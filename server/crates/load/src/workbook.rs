@@ -108,7 +108,8 @@ fn choose(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {
         }
         names = vec![given.clone()];
     }
-    let (mut chosen, mut filled) = (None::<(bool, Sheet)>, Vec::new());
+    let mut chosen = None::<(bool, Sheet)>;
+    let mut filled = Vec::new();
     for name in names {
         let mark = options.decimal_for(None)?.unwrap_or(DecimalMark::Point);
         let mut cells = Cells { mark, texts: BTreeMap::new(), bytes: 0, is_uncalculated, remarks: Remarks::default() };
@@ -320,7 +321,8 @@ impl Cells {
     /// Every row that is not blank gets all columns, as when a spreadsheet saves CSV.
     fn into_csv(self) -> Result<String> {
         let last_column = self.texts.keys().map(|(_, column)| *column).max().unwrap_or(0);
-        let (mut csv, mut at) = (String::new(), (0, 0));
+        let mut csv = String::new();
+        let mut at = (0, 0);
         let pad = |csv: &mut String, filler: char, count: u32| {
             let fits = csv.len() + count as usize <= TEXT_BYTES_MAX;
             fits.then(|| csv.extend(std::iter::repeat_n(filler, count as usize))).ok_or_else(too_large)

@@ -196,7 +196,8 @@ impl LeafField {
     /// # Errors
     /// The type has an encoding of its own.
     pub fn check_field_data(&self) -> Result<()> {
-        let (path, name) = (&self.path, self.field_type.name());
+        let path = &self.path;
+        let name = self.field_type.name();
         Err(Error::illegal_argument(match self.field_type {
             FieldType::RankFeature | FieldType::RankFeatures => format!("[{name}] fields do not support sorting, scripting or aggregating"),
             FieldType::KnnVector | FieldType::Percolator | FieldType::GeoShape | FieldType::XyShape | FieldType::XyPoint => {

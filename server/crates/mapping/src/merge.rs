@@ -131,9 +131,7 @@ impl Mapping {
         if routing && own.routing_required != new.routing_required {
             conflicts.push(("_routing", "required", own.routing_required.to_string(), new.routing_required.to_string()));
         }
-        if !is_new
-            && let Some((field, _, _, _)) = conflicts.first()
-        {
+        if !is_new && let Some((field, _, _, _)) = conflicts.first() {
             let lines: String = conflicts
                 .iter()
                 .filter(|(other, ..)| other == field)
@@ -173,7 +171,8 @@ impl Mapping {
                 if target == &*leaf.path {
                     return refuse("cannot refer to itself.");
                 }
-                let (own, other) = (self.nested_scope(&leaf.path), self.nested_scope(target));
+                let own = self.nested_scope(&leaf.path);
+                let other = self.nested_scope(target);
                 if own != other && self.leaves.iter().any(|leaf| *leaf.path == *target) {
                     let own = own.map_or("The alias is not nested".to_owned(), |own| format!("The alias's nested scope is [{own}]"));
                     let other = match other {
@@ -191,7 +190,8 @@ impl Mapping {
                 }
             }
             for target in &leaf.copy_to {
-                let (from, to) = (self.nested_scope(&leaf.path), self.nested_scope(target));
+                let from = self.nested_scope(&leaf.path);
+                let to = self.nested_scope(target);
                 let is_around = |outer: &str| from.as_deref().is_some_and(|from| from == outer || from.starts_with(&format!("{outer}.")));
                 if let Some(to) = to.filter(|to| !is_around(to)) {
                     let from = from.unwrap_or_else(|| "null".to_owned());
@@ -296,7 +296,8 @@ fn merge_object(
         match (object.children.get_mut(&name), child) {
             (Some(Node::Object(known)), NodeDefinition::Object(new)) => {
                 if !new.is_implied && new.nested != known.nested {
-                    let (before, after) = (known.nested.is_some(), new.nested.is_some());
+                    let before = known.nested.is_some();
+                    let after = new.nested.is_some();
                     return Err(Error::illegal_argument(match (before, after) {
                         (true, false) => "cannot change object mapping from nested to non-nested",
                         (false, true) => "cannot change object mapping from non-nested to nested",
@@ -358,7 +359,8 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
             let reason = format!("Cannot merge a field alias mapping [{path}] with a mapping that is not for a field alias.");
             return Err(Error::illegal_argument(reason));
         }
-        let (before, after) = (leaf.type_name(), if is_collated(&new.parameters) { COLLATION_TYPE } else { new.field_type.name() });
+        let before = leaf.type_name();
+        let after = if is_collated(&new.parameters) { COLLATION_TYPE } else { new.field_type.name() };
         let after = if new.field_type == FieldType::Alias { "FieldAliasMapper" } else { after };
         return Err(Error::illegal_argument(format!("mapper [{path}] cannot be changed from type [{before}] to [{after}]")));
     }

@@ -18,7 +18,8 @@ impl Mapping {
             }
         }
         let is_kept = |found: Option<(u32, &LeafField)>| found.is_some_and(|(number, _)| kept.get(number as usize) == Some(&true));
-        let (mut leaves, mut numbers) = (Vec::new(), BTreeMap::new());
+        let mut leaves = Vec::new();
+        let mut numbers = BTreeMap::new();
         for (number, leaf) in (0..).zip(&self.leaves) {
             let stays = match leaf.alias_target() {
                 Some(target) => is_kept(Some((number, leaf))) && is_kept(self.field(target)),

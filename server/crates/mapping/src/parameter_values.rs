@@ -153,7 +153,8 @@ fn read_meta(value: &Value, field: &str) -> Result<Option<Value>> {
             Value::String(_) => {}
             Value::Null => return refuse(format!("[meta] values can't be null (field [{field}])")),
             other => {
-                let (class, shown) = (java_class(other), java_value(other));
+                let class = java_class(other);
+                let shown = java_value(other);
                 return refuse(format!("[meta] values can only be strings, but got {class}[{shown}] for field [{field}]"));
             }
         }

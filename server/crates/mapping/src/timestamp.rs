@@ -26,7 +26,8 @@ pub(crate) fn parse(value: &Value) -> Result<Option<String>> {
     let Value::Object(parameters) = value else {
         return Err(Error::mapper_parsing(format!("[{KEY}] must be an object, got [{}]", java_value(value))));
     };
-    let (mut enabled, mut field) = (false, TIMESTAMP_FIELD);
+    let mut enabled = false;
+    let mut field = TIMESTAMP_FIELD;
     for (name, value) in parameters {
         match (name.as_str(), value["name"].as_str()) {
             ("enabled", _) => enabled = plain_bool(value)?,

@@ -192,7 +192,8 @@ mod tests {
         raise_format(folder.path()).unwrap();
         let has_format = disk.position();
         drop(prepare(folder.path()).unwrap());
-        let (mut replay, mut states) = (disk.replay(), BTreeMap::new());
+        let mut replay = disk.replay();
+        let mut states = BTreeMap::new();
         for position in 0..=replay.len() {
             replay.advance(position);
             for variant in Variant::all(position as u64) {
@@ -201,7 +202,8 @@ mod tests {
             }
         }
         for (state, position) in states.into_values() {
-            let (crashed, what) = (tempfile::tempdir().unwrap(), replay.describe(position));
+            let crashed = tempfile::tempdir().unwrap();
+            let what = replay.describe(position);
             state.write_to(crashed.path()).unwrap();
             let data = crashed.path();
             let _unsynced = TestDisk::install(data).unwrap();

@@ -110,7 +110,8 @@ mod tests {
 
     #[test]
     fn a_result_is_inconclusive_if_it_is_old_outdated_or_incomplete() {
-        let (reached, error) = (Findings { is_reachable: true, ..Findings::default() }, || Some("why".to_owned()));
+        let reached = Findings { is_reachable: true, ..Findings::default() };
+        let error = || Some("why".to_owned());
         assert_eq!(Preflights { age: AGE_MAX, ..Preflights::default() }.why_inconclusive(&reached), None);
         for preflights in [
             Preflights { age: AGE_MAX * 2, ..Preflights::default() },

@@ -45,8 +45,10 @@ impl Dictionary {
         let found = match self {
             Dictionary::Index(index) => index.terms().ord_to_term(ordinal, &mut term),
             Dictionary::Column { column, pages, bytes } => {
-                let (number, offset) = (ordinal as usize / PAGE, ordinal as usize % PAGE);
-                let (column, page) = (column.as_ref()?, pages.get_mut(number)?);
+                let number = ordinal as usize / PAGE;
+                let offset = ordinal as usize % PAGE;
+                let column = column.as_ref()?;
+                let page = pages.get_mut(number)?;
                 if page.terms.is_empty() && std::mem::replace(&mut page.was_asked, true) && *bytes < CACHE_BYTES_MAX {
                     let ordinals: Vec<u64> = ((number * PAGE) as u64..column.num_terms() as u64).take(PAGE).collect();
                     let keep = |term: &[u8]| page.terms.push(String::from_utf8_lossy(term).into());

@@ -135,7 +135,8 @@ impl Fusion {
         if !by_rank && name != "normalization-processor" {
             return Err(Error::illegal_argument(format!("Invalid processor type {name}")));
         }
-        let (mut normalization, mut combination) = (NormalizationBody::default(), CombinationBody::default());
+        let mut normalization = NormalizationBody::default();
+        let mut combination = CombinationBody::default();
         for (key, value) in body {
             match key.as_str() {
                 "normalization" if !by_rank => normalization = Deserialize::deserialize(value).map_err(|error| refused(&error))?,

@@ -123,7 +123,8 @@ impl GlobalOrdinals {
 
     /// Returns the ordinal of a term.
     pub(crate) fn find(&self, term: &[u8]) -> Option<u64> {
-        let (mut low, mut high) = (0, u64::from(self.count));
+        let mut low = 0;
+        let mut high = u64::from(self.count);
         while low < high {
             let middle = low.midpoint(high);
             if self.term(middle)? < term { low = middle + 1 } else { high = middle }
@@ -216,7 +217,9 @@ impl<'s> Dictionaries<'s> {
             lists.push((TermSource::Column(texts), Box::new(0..texts.num_terms() as u64)));
             maps.push(vec![0; texts.num_terms()]);
         }
-        let (mut count, mut terms, bytes_max) = (0, Some(Terms::default()), memory::total() / MEMORY_PART);
+        let mut count = 0;
+        let mut terms = Some(Terms::default());
+        let bytes_max = memory::total() / MEMORY_PART;
         merge_terms(lists.into_iter(), &mut |term, holders| {
             holders.iter().for_each(|(list, ordinal)| maps[*list][*ordinal as usize] = count);
             count += 1;

@@ -38,7 +38,8 @@ pub(crate) fn each_block(
 ) -> Result<()> {
     let alive = segment.alive_bitset();
     let mut scorer = weight.scorer(segment, 1.0).map_err(index_error)?;
-    let (mut docs, mut scores) = (Vec::with_capacity(BLOCK), Vec::new());
+    let mut docs = Vec::with_capacity(BLOCK);
+    let mut scores = Vec::new();
     let mut doc = scorer.doc();
     while doc != TERMINATED {
         budget::tick();

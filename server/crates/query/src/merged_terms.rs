@@ -115,7 +115,8 @@ pub(crate) fn merge_terms<'t>(lists: impl Iterator<Item = TermList<'t>>, take: &
             cursors.push(cursor);
         }
     }
-    let (mut term, mut holders) = (Vec::new(), Vec::new());
+    let mut term = Vec::new();
+    let mut holders = Vec::new();
     while let Some(first) = cursors.peek() {
         budget::tick();
         first.term().clone_into(&mut term);

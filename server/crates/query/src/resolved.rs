@@ -49,7 +49,8 @@ impl Lookup {
     }
 
     pub(crate) fn not_found(&self) -> Error {
-        let (index, id) = (self.index.as_deref().unwrap_or_default(), &self.id);
+        let index = self.index.as_deref().unwrap_or_default();
+        let id = &self.id;
         match self.purpose {
             LookupPurpose::Shape => Error::illegal_argument(format!("Shape with ID [{id}] not found")),
             _ => Error::ResourceNotFound { reason: format!("indexed document [{index}/{id}] couldn't be found") },

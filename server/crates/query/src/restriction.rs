@@ -141,7 +141,8 @@ fn is_self_contained(query: &DlsQuery) -> bool {
 /// Returns a bit for each root document that matches, and for its nested documents outside `hidden_paths`.
 fn live_documents(filter: &Filter, leaf: SegmentContext<'_>, hidden_paths: &[String]) -> Result<Vec<u64>> {
     let documents = leaf.segment.max_doc() as usize;
-    let (mut matches, mut words) = (filter.open(leaf, Order::Ascending)?, Vec::with_capacity(documents.div_ceil(64)));
+    let mut matches = filter.open(leaf, Order::Ascending)?;
+    let mut words = Vec::with_capacity(documents.div_ceil(64));
     for block in 0..documents.div_ceil(BLOCK) {
         words.extend(matches.block(block)?);
     }
@@ -153,7 +154,8 @@ fn live_documents(filter: &Filter, leaf: SegmentContext<'_>, hidden_paths: &[Str
     let roots = level(leaf.shard, leaf.segment, None)?;
     let hidden = hidden_paths.iter().map(|path| level(leaf.shard, leaf.segment, Some(path))).collect::<Result<Vec<_>>>()?;
     // Nested documents precede their root.
-    let (mut first, mut root) = (0, roots.next(0));
+    let mut first = 0;
+    let mut root = roots.next(0);
     while root != TERMINATED {
         let (at, mask) = bit(root);
         if words[at] & mask != 0 {

@@ -78,7 +78,9 @@ fn hex(bytes: &[u8]) -> String {
 
 /// Java's `replaceAll`; `None` if the expression backtracks too much.
 fn replace_all(regex: &JavaRegex, replacement: &str, text: &str) -> Option<String> {
-    let (mut replaced, mut copied, mut at) = (String::new(), 0, 0);
+    let mut replaced = String::new();
+    let mut copied = 0;
+    let mut at = 0;
     while let Some(groups) = regex.try_groups_at(text, at)? {
         let (start, end) = groups.get(0)?;
         replaced.push_str(text.get(copied..start)?);

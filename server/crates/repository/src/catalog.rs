@@ -139,7 +139,8 @@ impl Repository {
 
     /// Renews a marker. Fails if a sweep may already have treated the snapshot as abandoned.
     pub async fn renew(&self, uuid: &str) -> Result<()> {
-        let (key, now) = (layout::marker_key(uuid), clock::wall_millis());
+        let key = layout::marker_key(uuid);
+        let now = clock::wall_millis();
         let marker = self.read::<Marker>(&key).await?.filter(|marker| now.saturating_sub(marker.renewed_millis) < WRITER_SILENCE_MAX);
         let marker = marker.ok_or_else(|| self.failure("the snapshot was interrupted for too long, or its marker was removed"))?;
         self.put(&key, layout::encode(&Marker { renewed_millis: now, ..marker })?).await

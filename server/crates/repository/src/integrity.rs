@@ -74,7 +74,8 @@ impl fmt::Display for Fault {
 impl Repository {
     /// Reads every object of a snapshot. A store that cannot be reached is an error, not damage. `cipher` must be that of its key.
     pub async fn check_integrity(&self, manifest: &Manifest, cipher: Option<&Cipher>) -> Result<Integrity> {
-        let (mut found, uuid) = (Integrity::default(), &manifest.header.uuid);
+        let mut found = Integrity::default();
+        let uuid = &manifest.header.uuid;
         let global = manifest.header.include_global_state.then(|| layout::global_key(uuid));
         for key in global.into_iter().chain([layout::keys_key(uuid)]) {
             self.check_record::<IgnoredAny>(&key, (None, None), &mut found).await?;

@@ -59,7 +59,8 @@ impl Key {
 
     /// Seals secrets for their owner, such as a timeline.
     pub fn seal(&self, owner: &str, secrets: &impl Serialize) -> Result<Sealed> {
-        let (mut nonce, mut bytes) = ([0; NONCE_LEN], to_bytes(secrets)?.to_vec());
+        let mut nonce = [0; NONCE_LEN];
+        let mut bytes = to_bytes(secrets)?.to_vec();
         rng::fill(&mut nonce);
         let sealed = self.cipher().seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(owner), &mut bytes);
         sealed.map_err(|_| Error::internal("the secrets cannot be sealed"))?;

@@ -152,7 +152,8 @@ fn folders_of(objects: &[(String, u64)]) -> BTreeSet<&str> {
 
 /// Returns the obsolete entries of the catalog, and its obsolete tombstones. One stays while the list of keys of its snapshot is `needed`.
 fn overridden<'a>(catalog: &'a Catalog, needed: &BTreeSet<String>, retention: Option<Duration>) -> (Vec<&'a str>, Vec<&'a str>) {
-    let (mut entries, mut tombstones) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+    let mut tombstones = Vec::new();
     for key in &catalog.keys {
         let Some((uuid, kind)) = key.strip_prefix(CATALOG).and_then(|name| name.split_once('.')) else { continue };
         let deleted = catalog.deleted.get(uuid);

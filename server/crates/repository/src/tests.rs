@@ -95,7 +95,8 @@ async fn a_tombstone_stays_for_the_retention_of_its_repository() {
 #[tokio::test]
 async fn a_file_stays_while_another_cluster_builds_on_its_deleted_snapshot() {
     let folder = tempfile::tempdir().unwrap();
-    let (east, west) = (open(&folder).await, open(&folder).await);
+    let east = open(&folder).await;
+    let west = open(&folder).await;
     take(&east, "a").await;
     assert!(begin(&east, "b", &["a"], clock::wall_millis()).await);
     west.write_tombstone("a").await.unwrap();
@@ -181,13 +182,15 @@ async fn a_crash_at_any_file_operation_leaves_each_listed_snapshot_whole() {
     let lacks_a = disk.position();
     repository.publish().await.unwrap();
     repository.sweep().await.unwrap();
-    let (mut replay, mut states) = (disk.replay(), BTreeMap::new());
+    let mut replay = disk.replay();
+    let mut states = BTreeMap::new();
     for position in 0..=replay.len() {
         replay.advance(position);
         states.extend(Variant::all(position as u64).map(|variant| replay.state(variant)).map(|state| (state.digest(), (state, position))));
     }
     for (state, position) in states.into_values() {
-        let (folder, what) = (tempfile::tempdir().unwrap(), replay.describe(position));
+        let folder = tempfile::tempdir().unwrap();
+        let what = replay.describe(position);
         state.write_to(folder.path()).unwrap();
         let _unsynced = TestDisk::install(folder.path()).unwrap();
         let repository = open(&folder).await;

@@ -106,7 +106,8 @@ impl Repository {
         let marks = if base.is_some() { self.damage_marks().await? } else { BTreeSet::new() };
         let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, &marks, file, cipher)).collect();
         let reused: Vec<Option<String>> = stream::iter(lookups).buffered(REQUESTS_MAX).try_collect().await?;
-        let (mut files, mut new) = (Vec::new(), Vec::new());
+        let mut files = Vec::new();
+        let mut new = Vec::new();
         for (CommitFile { name, length, crc32 }, known) in commit.files.iter().cloned().zip(reused) {
             let is_new = known.is_none();
             let key = known.unwrap_or_else(|| format!("{folder}file-{}", random_text_id()));

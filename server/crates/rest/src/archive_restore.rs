@@ -77,17 +77,20 @@ async fn timelines(app: App, call: Call) -> Result<Json<TimelinesJson>> {
 }
 
 async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
-    let (from, to) = (call.params.text("from").map(parse_time).transpose()?, call.params.text("to").map(parse_time).transpose()?);
+    let from = call.params.text("from").map(parse_time).transpose()?;
+    let to = call.params.text("to").map(parse_time).transpose()?;
     let timeline = call.params.text("timeline");
     let coverage = if call.params.text("ignore_after").is_some() {
         Coverage::Unknown
     } else {
         Coverage::await_time(&app.services, &call.context, call.value("repository"), timeline, to, Patience::Brief).await?
     };
-    let (repository, state) = (repository(&app, &call).await?, app.services.cluster.state());
+    let repository = repository(&app, &call).await?;
+    let state = app.services.cluster.state();
     let survey = Survey::of(&repository).await?;
     let (newest, earlier) = survey.open(repository, timeline, to, own_timeline(&state)).await?;
-    let (to, end) = (to.unwrap_or(i64::MAX), coverage.end_of(&state, &newest));
+    let to = to.unwrap_or(i64::MAX);
+    let end = coverage.end_of(&state, &newest);
     let warning = if to > end { coverage.warning(&state, &newest) } else { None };
     let to = to.min(end);
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
@@ -157,7 +160,9 @@ fn request_of(call: &Call) -> Result<(RestoreRequest, Option<Error>)> {
     let body = call.required_body()?;
     let tree = json::parse_tree(&body)?;
     let mut request = RestoreRequest { repository: call.value("repository").to_owned(), ..RestoreRequest::default() };
-    let (mut at, mut pattern, mut replacement) = (None, None, None);
+    let mut at = None;
+    let mut pattern = None;
+    let mut replacement = None;
     let mut unreadable_time = None;
     for field in ObjectField::all("restore", &tree)? {
         // An empty list must not turn into a restore of everything.

@@ -96,7 +96,8 @@ impl Connections {
             return false;
         }
         if clock::now().saturating_duration_since(self.capacity.1) >= COUNT_INTERVAL {
-            let (limit, others) = (machine::open_files_limit(), machine::open_files().saturating_sub(open));
+            let limit = machine::open_files_limit();
+            let others = machine::open_files().saturating_sub(open);
             self.capacity = ((limit - limit / RESERVE_SHARE).saturating_sub(others).min(self.most), clock::now());
         }
         open >= self.capacity.0

@@ -23,7 +23,8 @@ pub(crate) fn answer(path: &str, no_handler: &str) -> Option<Result<Response>> {
     let first = path.strip_prefix("/_plugins/").or_else(|| path.strip_prefix("/_opendistro/"))?.split('/').next()?;
     let (_, plugin, feature) = MISSING.iter().find(|(segment, ..)| *segment == first)?;
     let details = format!("Tandem does not have {feature}, for which OpenSearch has the plugin [{plugin}]");
-    let (kind, reason) = ("missing_plugin_exception", format!("{no_handler}: {details}"));
+    let kind = "missing_plugin_exception";
+    let reason = format!("{no_handler}: {details}");
     let error =
         json!({"root_cause": [{"type": kind, "reason": reason}], "type": kind, "reason": reason, "details": details, "plugin": plugin});
     Some(Response::json(400, &json!({"error": error, "status": 400})))

@@ -42,7 +42,8 @@ pub(crate) fn routes() -> Vec<Route> {
             Action(concat!("cluster:admin/opensearch/notifications/", $verb))
         };
     }
-    let (all, one) = ("/_plugins/_notifications/configs", "/_plugins/_notifications/configs/{config_id}");
+    let all = "/_plugins/_notifications/configs";
+    let one = "/_plugins/_notifications/configs/{config_id}";
     vec![
         Route::new(&[Method::POST], all, action!("configs/create"), &[], create),
         Route::new(&[Method::PUT], one, action!("configs/update"), &[], update),
@@ -114,7 +115,8 @@ async fn list(app: App, call: Call) -> Result<Response> {
         usize::try_from(call.params.int(name)?.unwrap_or(default))
             .map_err(|_| Error::illegal_argument(format!("[{name}] cannot be negative")))
     };
-    let (from, size) = (count("from_index", 0)?, count("max_items", MAX_ITEMS_DEFAULT)?);
+    let from = count("from_index", 0)?;
+    let size = count("max_items", MAX_ITEMS_DEFAULT)?;
     let shown = found.iter().skip(from).take(size).map(|(id, channel)| {
         let Channel { config, created_millis, updated_millis } = &**channel;
         json!({"config_id": id, "last_updated_time_ms": updated_millis, "created_time_ms": created_millis, "config": config})

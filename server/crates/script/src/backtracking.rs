@@ -44,7 +44,8 @@ fn estimated_bytes(expression: &Expr) -> u64 {
     match expression {
         // The library refuses a larger automaton, or counts the repetitions without one.
         Expr::Repeat { child, lo, hi, .. } => {
-            let (once, times) = (estimated_bytes(child), if *hi == usize::MAX { *lo } else { *hi });
+            let once = estimated_bytes(child);
+            let times = if *hi == usize::MAX { *lo } else { *hi };
             once.saturating_mul(times as u64).min(AUTOMATON_BYTES_MAX as u64).max(once)
         }
         Expr::Delegate { inner, .. } if [r"\p", r"\P", r"\w", r"\W"].iter().any(|class| inner.contains(class)) => CLASS_BYTES,

@@ -71,7 +71,8 @@ impl DecimalFormat {
         if digits.trim_start_matches('#').contains('#') || fraction.trim_start_matches('0').contains('0') {
             return None;
         }
-        let (mut required, mut required_fraction) = (digits.matches('0').count(), fraction.matches('0').count());
+        let mut required = digits.matches('0').count();
+        let mut required_fraction = fraction.matches('0').count();
         // Java reads `#.##` as `0.##`, and `.##` as `.0#`.
         if required + required_fraction == 0 && mantissa.contains('.') {
             (required, required_fraction) = if digits.is_empty() { (0, 1) } else { (1, 0) };
@@ -123,11 +124,12 @@ impl DecimalFormat {
     pub(crate) fn leading_number(&self, text: &str) -> Option<String> {
         let negative = self.negative.clone().unwrap_or_else(|| (format!("-{}", self.positive.0), self.positive.1.clone()));
         [("", &self.positive), ("-", &negative)].into_iter().find_map(|(sign, (prefix, suffix))| {
-            let (mut digits, mut rest) = (String::new(), text.strip_prefix(prefix.as_str())?);
+            let mut digits = String::new();
+            let mut rest = text.strip_prefix(prefix.as_str())?;
             while let Some(letter) = rest.chars().next() {
                 let after = &rest[letter.len_utf8()..];
-                let (is_whole, goes_on) =
-                    (!digits.contains(['.', 'E']), after.trim_start_matches('-').starts_with(|next: char| next.is_ascii_digit()));
+                let is_whole = !digits.contains(['.', 'E']);
+                let goes_on = after.trim_start_matches('-').starts_with(|next: char| next.is_ascii_digit());
                 match letter {
                     '0'..='9' => digits.push(letter),
                     _ if letter == self.separators.0 && is_whole => digits.push('.'),
@@ -219,7 +221,10 @@ fn split_unquoted(pattern: &str) -> (String, Option<String>) {
 
 /// Splits a pattern into prefix, digits and suffix, and returns the multiplier that a percent or per mille sign implies.
 fn affixes(pattern: &str) -> (String, String, String, f64) {
-    let (mut parts, mut at, mut factor, mut quoted) = ([String::new(), String::new(), String::new()], 0, 1.0, false);
+    let mut parts = [String::new(), String::new(), String::new()];
+    let mut at = 0;
+    let mut factor = 1.0;
+    let mut quoted = false;
     let mut letters = pattern.chars().peekable();
     while let Some(letter) = letters.next() {
         let is_digit = !quoted && (matches!(letter, '0' | '#' | '.' | ',') || (letter == 'E' && at == 1));

@@ -52,16 +52,20 @@ impl Fault {
     }
 
     pub(crate) fn compile_error(self, script: &Script) -> Error {
-        let (source, id) = (script.code(), script.id.as_deref());
-        let (at, length) = (self.at.unwrap_or(0), source.chars().count());
-        let (start, end) = (at.saturating_sub(EXCERPT_CHARACTERS), length.min(at + EXCERPT_CHARACTERS));
+        let source = script.code();
+        let id = script.id.as_deref();
+        let at = self.at.unwrap_or(0);
+        let length = source.chars().count();
+        let start = at.saturating_sub(EXCERPT_CHARACTERS);
+        let end = length.min(at + EXCERPT_CHARACTERS);
         let cuts = (if start > 0 { "... " } else { "" }, if end < length { " ..." } else { "" });
         self.report("compile error", script, id.unwrap_or(source).to_owned(), [at, start, end], cuts)
     }
 
     /// `statements` holds the offsets at which statements start.
     pub(crate) fn runtime_error(self, script: &Script, statements: &[usize]) -> Error {
-        let (source, id) = (script.code(), script.id.as_deref());
+        let source = script.code();
+        let id = script.id.as_deref();
         let at = self.at.unwrap_or(0);
         let start = statements.iter().copied().filter(|start| *start <= at).max().unwrap_or(0);
         let end = statements.iter().copied().filter(|start| *start > at).min().unwrap_or_else(|| source.chars().count());

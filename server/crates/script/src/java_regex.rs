@@ -77,7 +77,8 @@ impl JavaRegex {
         };
         let is_multiline = flags.multi_line
             || pattern.split("(?").skip(1).any(|group| group.chars().take_while(char::is_ascii_alphabetic).any(|flag| flag == 'm'));
-        let (usual, terminated) = (full("$"), full(END_BEFORE_TERMINATOR));
+        let usual = full("$");
+        let terminated = full(END_BEFORE_TERMINATOR);
         let terminated = (!is_multiline && terminated != usual).then(|| Program::new(pattern, &terminated).ok()).flatten();
         Ok(JavaRegex { usual: Program::new(pattern, &usual)?, terminated })
     }
@@ -379,7 +380,8 @@ mod tests {
 
     fn all<'t>(pattern: &str, text: &'t str) -> Vec<&'t str> {
         let regex = JavaRegex::new(pattern, "").unwrap();
-        let (mut at, mut found) = (0, Vec::new());
+        let mut at = 0;
+        let mut found = Vec::new();
         while let Some((start, end)) = regex.find_at(text, at) {
             found.push(&text[start..end]);
             at = JavaRegex::after(text, (start, end));

@@ -41,7 +41,8 @@ fn translated(replacement: &str, regex: &Regex) -> Result<String> {
     if replacement.len() > REPLACEMENT_BYTES_MAX {
         return Err(Error::illegal_argument(format!("a replacement may have at most [{REPLACEMENT_BYTES_MAX}] bytes")));
     }
-    let (mut text, mut letters) = (String::new(), replacement.chars().peekable());
+    let mut text = String::new();
+    let mut letters = replacement.chars().peekable();
     while let Some(letter) = letters.next() {
         match letter {
             '\\' => match letters.next().ok_or_else(|| illegal("character to be escaped is missing"))? {

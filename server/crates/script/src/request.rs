@@ -159,7 +159,9 @@ impl fmt::Display for Script {
         if let Some(id) = &self.id {
             return write!(out, "Script{{type=stored, lang='null', idOrCode='{id}', options=null, params={params}}}");
         }
-        let (lang, source, options) = (self.lang(), self.source.as_deref().unwrap_or_default(), java_text(&json!(self.options)));
+        let lang = self.lang();
+        let source = self.source.as_deref().unwrap_or_default();
+        let options = java_text(&json!(self.options));
         write!(out, "Script{{type=inline, lang='{lang}', idOrCode='{source}', options={options}, params={params}}}")
     }
 }

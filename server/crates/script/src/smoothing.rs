@@ -150,7 +150,8 @@ impl Model {
                 vec![smoothed.unwrap_or(f64::NAN); count]
             }
             Model::Holt([alpha, beta]) => {
-                let (mut level, mut trend) = (values.first().copied().unwrap_or_default(), 0.0);
+                let mut level = values.first().copied().unwrap_or_default();
+                let mut trend = 0.0;
                 for value in values.iter().skip(1) {
                     let before = level;
                     level = alpha * value + (1.0 - alpha) * (before + trend);

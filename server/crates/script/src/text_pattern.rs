@@ -31,7 +31,9 @@ impl TextPattern {
     /// # Errors
     /// The expression takes too long, or the result is too long.
     pub fn replace_all(&self, text: &str, replacement: &str) -> Result<String> {
-        let (mut out, mut copied, mut at) = (String::new(), 0, 0);
+        let mut out = String::new();
+        let mut copied = 0;
+        let mut at = 0;
         let deadline = clock::now() + TIME_MAX;
         let references = replacement.matches('$').count();
         while let Some((groups, (start, end))) = self.next(text, at, deadline)? {
@@ -53,7 +55,9 @@ impl TextPattern {
     /// The expression takes too long, or there are too many parts.
     pub fn split<'t>(&self, text: &'t str, limit: i32) -> Result<Vec<&'t str>> {
         let wanted = usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-        let (mut parts, mut begin, mut at) = (Vec::new(), 0, 0);
+        let mut parts = Vec::new();
+        let mut begin = 0;
+        let mut at = 0;
         let deadline = clock::now() + TIME_MAX;
         while parts.len() + 1 < wanted
             && let Some((_, (start, end))) = self.next(text, at, deadline)?

@@ -52,7 +52,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).memory_budget_per_thread(WRITER_BYTES).build();
     let mut writer: IndexWriter<IndexDocument> = index.writer_with_options(options)?;
 
-    let (began, cpu_before) = (Instant::now(), cpu_seconds());
+    let began = Instant::now();
+    let cpu_before = cpu_seconds();
     let mut committed = Instant::now();
     let mut queued = Vec::new();
     for (number, line) in (0i64..).zip(&lines) {

@@ -42,7 +42,8 @@ impl IndexShard {
     /// the request has no memory left.
     #[tandem_common::boxed]
     pub async fn get_many(&self, ids: Vec<String>, deadline: Instant) -> Vec<Result<Option<GetResult>>> {
-        let (started, count) = (clock::now(), ids.len());
+        let started = clock::now();
+        let count = ids.len();
         let _running = self.running_get();
         let found = self.inner.get_many(ids, deadline).await.unwrap_or_else(|error| vec![Err(error); count]);
         let time_of_each = clock::now().saturating_duration_since(started) / count.max(1) as u32;
@@ -50,7 +51,8 @@ impl IndexShard {
     }
 
     fn counted(&self, found: Result<Option<GetResult>>, time: Duration) -> Result<Option<GetResult>> {
-        let (found, counters) = (self.unless_damaged(found)?, &self.inner.counters);
+        let found = self.unless_damaged(found)?;
+        let counters = &self.inner.counters;
         if found.is_none() {
             counters.get_missing.fetch_add(1, Ordering::Relaxed);
             counters.get_missing_time.add(1, time);

@@ -52,7 +52,9 @@ impl IndexShard {
 
 fn page(searcher: &ShardSearcher, from: SeqNo, last: SeqNo, count_max: usize, bytes_max: usize) -> Result<DocumentChunk> {
     // The window doubles, because most numbers of an old shard belong to no live document.
-    let (mut found, mut start, mut width) = (Vec::new(), from.0, i64::try_from(count_max.max(1)).unwrap_or(i64::MAX));
+    let mut found = Vec::new();
+    let mut start = from.0;
+    let mut width = i64::try_from(count_max.max(1)).unwrap_or(i64::MAX);
     while start <= last.0 && found.len() < count_max {
         let end = last.0.min(start.saturating_add(width - 1));
         searcher.visit_live(SeqNo(start)..=SeqNo(end), |seq_no, address| {

@@ -77,7 +77,8 @@ impl RequestCache {
     }
 
     pub(crate) fn stats(&self) -> RequestCacheStats {
-        let (hits, misses) = (self.hits.load(Ordering::Relaxed), self.misses.load(Ordering::Relaxed));
+        let hits = self.hits.load(Ordering::Relaxed);
+        let misses = self.misses.load(Ordering::Relaxed);
         RequestCacheStats { bytes: self.kept.bytes(), evictions: self.kept.evictions(), hits, misses }
     }
 }

@@ -58,7 +58,8 @@ impl Treatment {
 
 /// Reads one batch of live documents starting at `from`. Returns their operations, and the start of the next batch if any. Blocking.
 fn resize_batch(searcher: &ShardSearcher, from: DocAddress, treatment: &Treatment) -> Result<(Vec<LoggedOperation>, Option<DocAddress>)> {
-    let (mut operations, mut bytes) = (Vec::new(), 0);
+    let mut operations = Vec::new();
+    let mut bytes = 0;
     for (ordinal, segment) in (0u32..).zip(searcher.searcher.segment_readers()).skip(from.segment_ord as usize) {
         let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version()));
         let versions = versions.map_err(|error| Error::internal(format!("cannot read the index: {error}")))?;
@@ -134,11 +135,14 @@ impl IndexShard {
 
     async fn append_all(&self, searcher: ShardSearcher, treatment: Treatment) -> Result<u64> {
         let op_term = self.primary_term().ok_or_else(|| self.inner.closed())?;
-        let (mut next, mut count) = (Some(DocAddress::new(0, 0)), 0);
+        let mut next = Some(DocAddress::new(0, 0));
+        let mut count = 0;
         while let Some(from) = next {
-            let (searcher, treatment) = (searcher.clone(), treatment.clone());
+            let searcher = searcher.clone();
+            let treatment = treatment.clone();
             let (mut operations, rest) = blocking::run_in(Lane::Stores, move || resize_batch(&searcher, from, &treatment)).await?;
-            let (mut seq_no, mapping_version) = (self.inner.log.max_seq_no(), self.mapping().version);
+            let mut seq_no = self.inner.log.max_seq_no();
+            let mapping_version = self.mapping().version;
             for operation in &mut operations {
                 seq_no = seq_no.next();
                 (operation.seq_no, operation.op_term, operation.mapping_version) = (seq_no, op_term, mapping_version);

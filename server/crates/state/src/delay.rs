@@ -83,7 +83,8 @@ impl Journal {
         let LeaderVersions { settings, aliases } = entry.taken_over;
         // Settings version 0 means that the overrides are not applied yet, so a journal entry must not use it.
         let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.without_overrides().into_owned() };
-        let (ceilings, metadata) = (vec![SeqNo::NONE; index.shards.len()], vec![Arc::new(own)]);
+        let ceilings = vec![SeqNo::NONE; index.shards.len()];
+        let metadata = vec![Arc::new(own)];
         Journal { ceilings, is_levelled: false, metadata, first_point: 0, forks: Vec::new(), is_superseded: false }
     }
 

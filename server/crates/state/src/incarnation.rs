@@ -73,7 +73,8 @@ impl Incarnations {
 
     /// Begins the incarnation `id` at a version of the cluster state, unless it has begun.
     pub fn begin(&mut self, id: u64, since_version: u64) {
-        let (id, current) = (id.max(1), self.current());
+        let id = id.max(1);
+        let current = self.current();
         if id != current.id {
             self.latest.push(Incarnation { id, number: current.number + 1, since_version });
             self.latest.drain(..self.latest.len().saturating_sub(INCARNATIONS_MAX));

@@ -112,7 +112,9 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
             continue;
         }
         match state.data_streams.get(part) {
-            Some(stream) if streams == Streams::Count => found.extend(state.backing_indices(stream).map(|index| (index.name.clone(), Arc::clone(index)))),
+            Some(stream) if streams == Streams::Count => {
+                found.extend(state.backing_indices(stream).map(|index| (index.name.clone(), Arc::clone(index))))
+            }
             _ => named(state, part, options, &mut found)?,
         }
     }

@@ -23,6 +23,7 @@ pub mod delay;
 pub mod deleted;
 mod disk;
 pub mod document_routing;
+pub mod drills;
 pub mod encoding;
 pub mod facts;
 pub mod groups;
@@ -52,7 +53,6 @@ pub mod preflight;
 pub mod promotions;
 pub mod push;
 pub mod recovery_order;
-pub mod drills;
 mod replication;
 pub mod resolve;
 pub mod retired;
@@ -568,7 +568,8 @@ fn differing_entries<'a, K: Ord + 'a, V: 'a>(
     one: impl Iterator<Item = (&'a K, &'a Arc<V>)>,
     other: impl Iterator<Item = (&'a K, &'a Arc<V>)>,
 ) -> impl Iterator<Item = &'a K> {
-    let (mut one, mut other) = (one.peekable(), other.peekable());
+    let mut one = one.peekable();
+    let mut other = other.peekable();
     std::iter::from_fn(move || {
         loop {
             let order = match (one.peek(), other.peek()) {
@@ -580,7 +581,8 @@ fn differing_entries<'a, K: Ord + 'a, V: 'a>(
                 Ordering::Less => return one.next().map(|(key, _)| key),
                 Ordering::Greater => return other.next().map(|(key, _)| key),
                 Ordering::Equal => {
-                    let ((key, value), (_, before)) = (one.next()?, other.next()?);
+                    let (key, value) = one.next()?;
+                    let (_, before) = other.next()?;
                     if !Arc::ptr_eq(value, before) {
                         return Some(key);
                     }

@@ -160,9 +160,11 @@ mod tests {
     #[test]
     fn an_old_copy_does_not_descend_from_later_states_however_far_it_goes_on() {
         let copy = after(&ClusterState::default(), &[1, 1, 2]);
-        let (shared, original) = (copy.position().unwrap(), after(&copy, &[2, 2]));
+        let shared = copy.position().unwrap();
+        let original = after(&copy, &[2, 2]);
         let lost = original.position().unwrap();
-        let (restarted, revived) = (after(&original, &[3, 2, 2]), after(&copy, &[4, 4, 4, 4]));
+        let restarted = after(&original, &[3, 2, 2]);
+        let revived = after(&copy, &[4, 4, 4, 4]);
         assert!([&copy, &original, &restarted, &revived].iter().all(|state| state.descends_from(&shared)));
         assert_eq!([&copy, &original, &restarted, &revived].map(|state| state.descends_from(&lost)), [false, true, true, false]);
     }

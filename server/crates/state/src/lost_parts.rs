@@ -288,7 +288,8 @@ fn without(entry: &Value, keys: &[&str]) -> Value {
 
 /// Returns the fields of `lost` that `present` lacks, and notes their paths and the conflicts in `found`. As deep as a mapping.
 fn missing_fields(lost: &Entries, present: &Entries, path_of: &dyn Fn(&str) -> String, found: &mut Comparison) -> Entries {
-    let (mut missing, none) = (Entries::new(), Entries::new());
+    let mut missing = Entries::new();
+    let none = Entries::new();
     for (name, field) in lost {
         let path = path_of(name);
         let Some(other) = present.get(name) else {
@@ -325,7 +326,8 @@ mod tests {
 
     #[test]
     fn a_field_is_missing_with_its_parents_and_in_conflict_by_its_type() {
-        let (long, keyword) = (json!({"type": "long"}), json!({"type": "keyword"}));
+        let long = json!({"type": "long"});
+        let keyword = json!({"type": "keyword"});
         let lost = json!({"o": {"properties": {"a": long, "b": long, "c": long}}, "t": {"type": "text", "fields": {"raw": keyword}}});
         let present = json!({"o": {"properties": {"a": long, "b": keyword}}, "t": {"type": "text", "norms": false}});
         let (missing, names, conflicts) = compare(Part::Mapping, &lost, &present);

@@ -251,7 +251,8 @@ impl ClusterState {
         let mut taken: BTreeSet<String> = staying.flat_map(|index| write_aliases::of(index)).collect();
         taken.extend(restored.iter().flat_map(write_aliases::of));
         // What is so now goes before what was so at the cut-over.
-        let (mut claims, mut earlier_claims) = (Vec::new(), Vec::new());
+        let mut claims = Vec::new();
+        let mut earlier_claims = Vec::new();
         for (number, index) in restored.iter().enumerate() {
             for migration in self.migrations.values().filter(|migration| migration.has_moved(&index.name)) {
                 let present = self.indices.get(&index.name).map(|closed| write_aliases::of(closed)).unwrap_or_default();

@@ -6,7 +6,8 @@ pub const DEPTH_MAX: usize = 127;
 
 /// Returns the nesting depth of objects and arrays in valid JSON.
 pub fn depth(json: &str) -> usize {
-    let (mut depth, mut deepest) = (0_usize, 0);
+    let mut depth = 0_usize;
+    let mut deepest = 0;
     let mut in_string = false;
     for part in json.split('"') {
         if in_string {

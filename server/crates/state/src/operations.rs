@@ -211,7 +211,8 @@ impl Definition {
         let witness = if group.options.failover.is_some() { state.leads.record(&group.name) } else { None };
         // The clusters tell each other `alone_after` by themselves. A copy of it here would only grow stale.
         let options = GroupOptions { alone_after: AloneAfter::default(), ..group.options.clone() };
-        let (name, promotions) = (group.name.clone(), group.promotions);
+        let name = group.name.clone();
+        let promotions = group.promotions;
         let group = Group { name, rule: Arc::new(rule), options, promotions, ..Group::default() };
         Self { group, witness: witness.map(|record| record.terms.witness.clone()) }
     }
@@ -313,7 +314,8 @@ impl Operations {
     /// `operation_in_progress_exception`.
     pub fn refuse_overlap(&self, scope: &Scope) -> Result<()> {
         let Some(other) = self.running().find(|other| other.scope.overlaps(scope)) else { return Ok(()) };
-        let (kind, id) = (other.kind.as_str(), &other.id);
+        let kind = other.kind.as_str();
+        let id = &other.id;
         let reason = format!("the {kind} [{id}] is running; wait for it, or cancel it with DELETE /_plugins/_replication/_operations/{id}");
         Err(Error::named("operation_in_progress_exception", 409, reason))
     }

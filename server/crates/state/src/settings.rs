@@ -167,7 +167,8 @@ mod tests {
             (error.to_string(), others)
         };
         let bad = || settings(json!({"index.number_of_replicas": "x", "index.refresh": 1, "index.uuid": "u"}));
-        let (value, key) = ("Failed to parse value [x] for setting [index.number_of_replicas]", "unknown setting [index.refresh]");
+        let value = "Failed to parse value [x] for setting [index.number_of_replicas]";
+        let key = "unknown setting [index.refresh]";
         let private = "can not update private setting [index.uuid]; this setting is managed by OpenSearch";
         let (first, others) = reasons(check_update(&bad(), None, "i"));
         assert!(first == value && others[0].starts_with(key) && others[1] == private, "{first} {others:?}");

@@ -143,8 +143,10 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
 impl<K: Ord, V> SharedMap<K, Arc<V>> {
     /// Returns the keys that are in only one map or point to different `Arc`s, in their order. The shared leaves are not read.
     pub(crate) fn differing_keys<'a>(&'a self, other: &'a Self) -> Vec<&'a K> {
-        let (mut ours, mut theirs) = (self.leaves.iter().peekable(), other.leaves.iter().peekable());
-        let (mut only_ours, mut only_theirs) = (Vec::<&Leaf<K, Arc<V>>>::new(), Vec::<&Leaf<K, Arc<V>>>::new());
+        let mut ours = self.leaves.iter().peekable();
+        let mut theirs = other.leaves.iter().peekable();
+        let mut only_ours = Vec::<&Leaf<K, Arc<V>>>::new();
+        let mut only_theirs = Vec::<&Leaf<K, Arc<V>>>::new();
         while let (Some(&one), Some(&another)) = (ours.peek(), theirs.peek()) {
             if Arc::ptr_eq(one, another) {
                 ours.next();

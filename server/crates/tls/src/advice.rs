@@ -19,7 +19,9 @@ fn issue(alternative_name: &str) -> String {
 /// Explains a failed verification of the chain of `leaf`.
 pub(crate) fn refused(leaf: &CertificateDer<'_>, error: &rustls::Error) -> String {
     let (Ok(described), Ok(parsed)) = (Description::of(leaf), parse(leaf)) else { return "the certificate cannot be read".to_owned() };
-    let (name, issuer, remedy) = (described.name(), &described.issuer_dn, issue("DNS:HOST"));
+    let name = described.name();
+    let issuer = &described.issuer_dn;
+    let remedy = issue("DNS:HOST");
     let rustls::Error::InvalidCertificate(fault) = error else { return format!("the certificate [{name}] is refused: {error}") };
     let fault = match fault {
         CertificateError::UnknownIssuer if version1::is(&parsed) => {
@@ -52,7 +54,8 @@ pub(crate) fn refused(leaf: &CertificateDer<'_>, error: &rustls::Error) -> Strin
 /// Explains that a certificate does not name the host that was called.
 pub(crate) fn other_host(leaf: &Description, host: &ServerName<'_>) -> String {
     let hosts: Vec<&str> = leaf.alternative_names.iter().map(|(_, name)| name.as_str()).collect();
-    let (kind, host) = (if matches!(host, ServerName::IpAddress(_)) { "IP" } else { "DNS" }, host.to_str());
+    let kind = if matches!(host, ServerName::IpAddress(_)) { "IP" } else { "DNS" };
+    let host = host.to_str();
     let fault = if hosts.is_empty() { "has no subjectAltName, so it is".to_owned() } else { format!("is for [{}],", hosts.join(", ")) };
     format!("the certificate [{}] {fault} not for [{host}]; {}", leaf.name(), issue(&format!("{kind}:{host}")))
 }

@@ -216,7 +216,8 @@ pub async fn connect_https(address: &str, trusted_pem: Option<&[u8]>, own: Optio
     if let Some(own) = own {
         config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(certified(own).map_err(io::Error::other)?));
     }
-    let (host, socket) = (name_of(host_of(address))?, net::connect(address).await?);
+    let host = name_of(host_of(address))?;
+    let socket = net::connect(address).await?;
     let stream = TlsConnector::from(Arc::new(config)).connect(host, socket).await?;
     Ok(Stream::encrypted(TlsStream::Client(stream)))
 }

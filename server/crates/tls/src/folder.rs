@@ -231,7 +231,8 @@ mod tests {
     #[test]
     fn a_token_is_single_use_and_expires() {
         let data = tempfile::tempdir().unwrap();
-        let (folder, authority) = (Folder::of(data.path()), Authority::generate().unwrap());
+        let folder = Folder::of(data.path());
+        let authority = Authority::generate().unwrap();
         folder.secure().unwrap();
         let token = folder.new_token(&authority, Duration::from_secs(600)).unwrap();
         let expired = folder.new_token(&authority, Duration::ZERO).unwrap();
@@ -242,7 +243,8 @@ mod tests {
 
     #[test]
     fn dual_mode_begins_only_where_an_open_node_has_run() {
-        let (new, used) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let new = tempfile::tempdir().unwrap();
+        let used = tempfile::tempdir().unwrap();
         fs::create_folders(&used.path().join("raft/log")).unwrap();
         for (data, expected) in [(new, None), (used, Some(true))] {
             let folder = Folder::of(data.path());
@@ -256,13 +258,16 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(data.path()).unwrap();
         fs::create_folders(&data.path().join("raft/log")).unwrap();
-        let (folder, authority, is_used) = (Folder::of(data.path()), Authority::generate().unwrap(), disk.position());
+        let folder = Folder::of(data.path());
+        let authority = Authority::generate().unwrap();
+        let is_used = disk.position();
         folder.secure().unwrap();
         folder.store(&authority).unwrap();
         let has_authority = disk.position();
         let token = folder.new_token(&authority, Duration::from_secs(600)).unwrap();
         let has_token = disk.position();
-        let (mut replay, mut states) = (disk.replay(), BTreeMap::new());
+        let mut replay = disk.replay();
+        let mut states = BTreeMap::new();
         for position in 0..=replay.len() {
             replay.advance(position);
             for variant in Variant::all(position as u64) {
@@ -271,7 +276,8 @@ mod tests {
             }
         }
         for (state, position) in states.into_values() {
-            let (crashed, what) = (tempfile::tempdir().unwrap(), replay.describe(position));
+            let crashed = tempfile::tempdir().unwrap();
+            let what = replay.describe(position);
             state.write_to(crashed.path()).unwrap();
             let _unsynced = TestDisk::install(crashed.path()).unwrap();
             let folder = Folder::of(crashed.path());

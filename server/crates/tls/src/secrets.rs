@@ -112,7 +112,8 @@ mod tests {
 
     #[test]
     fn a_proof_is_valid_for_only_one_key_and_message() {
-        let ((_, key), (_, other)) = (PairingKey::generate(), PairingKey::generate());
+        let (_, key) = PairingKey::generate();
+        let (_, other) = PairingKey::generate();
         let proof = key.prove(&[b"ab", b"c"]);
         assert!(key.verify(&[b"ab", b"c"], &proof));
         assert!(!other.verify(&[b"ab", b"c"], &proof));

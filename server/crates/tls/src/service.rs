@@ -46,7 +46,8 @@ impl Tls {
         let ports = [Port::Transport, Port::Http].into_iter().filter(|port| *port == Port::Transport || options.is_https);
         let first_stamps = ports.map(|port| (port, port::stamp(port, &options))).collect();
         let load = |port| port::load(port, &options, authority.as_ref()).map(ArcSwap::from_pointee);
-        let (transport, http) = (load(Port::Transport)?, options.is_https.then(|| load(Port::Http)).transpose()?);
+        let transport = load(Port::Transport)?;
+        let http = options.is_https.then(|| load(Port::Http)).transpose()?;
         let dual_mode = match folder.dual_mode()? {
             // The cluster has ended dual mode. A leftover setting must not allow plain connections again at each restart.
             Some(false) => false,
@@ -197,7 +198,9 @@ impl Tls {
         loop {
             clock::sleep(WATCH_INTERVAL).await;
             for (port, known) in &mut stamps {
-                let (tls, port, before) = (Arc::clone(&self), *port, known.clone());
+                let tls = Arc::clone(&self);
+                let port = *port;
+                let before = known.clone();
                 let target = format!("the certificates of {}", port.as_str());
                 if let Ok(now) = outside::read_files(&target, move || Ok(tls.reload_if_needed(port, before))).await {
                     *known = now;

@@ -80,7 +80,8 @@ pub(crate) fn parse<'a>(der: &'a CertificateDer<'_>) -> Result<X509Certificate<'
 }
 
 pub(crate) fn check_time_and_use(certificate: &X509Certificate<'_>, side: Side, time: UnixTime) -> Result<(), rustls::Error> {
-    let (seconds, validity) = (i64::try_from(time.as_secs()).unwrap_or(i64::MAX), certificate.validity());
+    let seconds = i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
+    let validity = certificate.validity();
     let usage = certificate.extended_key_usage().map_err(|_| CertificateError::BadEncoding)?;
     let is_for_side = usage.is_none_or(|usage| match side {
         Side::Client => usage.value.client_auth,

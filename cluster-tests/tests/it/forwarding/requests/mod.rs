@@ -41,7 +41,8 @@ fn allow_requests(east: &TestNode, west: &TestNode) {
 }
 
 fn open_pair() -> (TestNode, TestNode) {
-    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    let east = TestNode::start(NODE, "east");
+    let west = TestNode::start(NODE, "west");
     connect(&west, &east);
     connect(&east, &west);
     make_standby(&east, &west);

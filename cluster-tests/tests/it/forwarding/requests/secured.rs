@@ -12,7 +12,8 @@ const PASSWORD: &str = "blue-Tulip-47-river";
 
 #[test]
 fn ci_a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() {
-    let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
+    let east = TestNode::start_secured(NODE, "east", &[]);
+    let west = TestNode::start_secured(NODE, "west", &[]);
     pair(&east, &west);
     east.must(200, "POST", "/_remote/_add", Some(&json!({"alias": "west", "seeds": [west.seed()]})));
     make_standby(&east, &west);
@@ -51,7 +52,8 @@ fn ci_a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() 
 
     for (here, there) in [(&east, &west), (&west, &east)] {
         let first = here.client_as("ann", PASSWORD).must(200, "GET", "/shop-orders/_search?scroll=5m&size=1&sort=n", None);
-        let (next, bob) = (next_page(&first), there.client_as("bob", PASSWORD));
+        let next = next_page(&first);
+        let bob = there.client_as("bob", PASSWORD);
         bob.must(403, "POST", "/_search/scroll", Some(&next));
         bob.must(403, "DELETE", "/_search/scroll", Some(&json!({"scroll_id": first["_scroll_id"]})));
         let second = there.client_as("ann", PASSWORD).must(200, "POST", "/_search/scroll", Some(&next));

@@ -198,7 +198,8 @@ async fn refresh_joining(
     number: u32,
 ) -> Result<(), ShardFailure> {
     let state = services.cluster.state();
-    let (known, copies) = (before.copies(&index.uuid, number), state.copies(&index.uuid, number));
+    let known = before.copies(&index.uuid, number);
+    let copies = state.copies(&index.uuid, number);
     let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
     let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
     let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());

@@ -66,7 +66,8 @@ async fn change(services: &Services, context: &Context, body: Value, obeys_block
             None => Ok(Settings::new()),
         }
     };
-    let (persistent, transient) = (section("persistent")?, section("transient")?);
+    let persistent = section("persistent")?;
+    let transient = section("transient")?;
     if persistent.is_empty() && transient.is_empty() {
         return Err(Error::invalid_request("no settings to update"));
     }
@@ -84,7 +85,8 @@ async fn change(services: &Services, context: &Context, body: Value, obeys_block
     }
     // The persistent and the transient remote cluster settings must each be valid on their own.
     let state = services.cluster.state();
-    let (mut proposed, mut effective) = (Settings::new(), state.configured.clone());
+    let mut proposed = Settings::new();
+    let mut effective = state.configured.clone();
     for (changes, now) in [(&persistent, &state.persistent), (&transient, &state.transient)] {
         let mut settings = Settings::clone(now);
         settings.apply(changes);

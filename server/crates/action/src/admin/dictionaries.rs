@@ -15,7 +15,8 @@ use tandem_mapping::plugin_analyzers;
 /// A node lacks one, or its file hangs. The error names both.
 #[tandem_common::boxed]
 pub async fn check(services: &Services, context: &Context, settings: &Settings, mapping: &Value, rule: TokenRule) -> Result<()> {
-    let (state, mut probes) = (services.cluster.state(), dictionary_probes(settings, &plugin_analyzers(mapping)));
+    let state = services.cluster.state();
+    let mut probes = dictionary_probes(settings, &plugin_analyzers(mapping));
     if probes.is_empty() {
         return Ok(());
     }

@@ -27,7 +27,9 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let responses = reload(services, context, &index.uuid).await;
-        let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
+        let header = &mut refreshed.shards;
+        let mut names = BTreeSet::new();
+        let mut is_whole = true;
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;

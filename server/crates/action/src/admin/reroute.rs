@@ -62,7 +62,8 @@ pub async fn execute(services: &Services, context: &Context, request: RerouteReq
         if let RerouteCommand::AllocateStalePrimary { index, shard, node, accept_data_loss: true }
         | RerouteCommand::AllocateEmptyPrimary { index, shard, node, accept_data_loss: true } = command
         {
-            let (subject, command) = (&context.subject, command.name());
+            let subject = &context.subject;
+            let command = command.name();
             log::warn!(?subject, command, index, shard, node, "an operator accepted data loss");
         }
     }

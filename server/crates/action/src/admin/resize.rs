@@ -58,7 +58,8 @@ pub fn read_body(body: &[u8]) -> Result<Value> {
     if body.is_empty() {
         return Ok(Value::Null);
     }
-    let (root, parser) = (json::parse_tree(body)?, "resize_request");
+    let root = json::parse_tree(body)?;
+    let parser = "resize_request";
     for field in object_fields(parser, &root)? {
         match field {
             ("settings" | "aliases", node) if node.is_object() => {}
@@ -78,7 +79,8 @@ impl ResizeRequest {
     pub fn validate(&self) -> Result<(Settings, Option<u64>)> {
         let own = Settings::from_json(&self.body["settings"])?.with_index_prefix();
         let bytes = self.body["max_shard_size"].as_str().map(|size| units::parse_bytes(size, "max_shard_size")).transpose()?;
-        let (has_shards, is_shrink) = (own.text(NUMBER_OF_SHARDS.key).is_some(), self.kind == ResizeKind::Shrink);
+        let has_shards = own.text(NUMBER_OF_SHARDS.key).is_some();
+        let is_shrink = self.kind == ResizeKind::Shrink;
         let rules = [
             (own.has_below("index.sort"), "can't override index sort when resizing an index"),
             (own.get(ROUTING_PARTITION_SIZE.key).is_some(), "cannot provide a routing partition size value when resizing an index"),
@@ -176,7 +178,8 @@ pub async fn execute(services: &Services, context: &Context, request: ResizeRequ
     let uuid = IndexUuid::random();
     create_index::complete(&mut settings, &request.target, &uuid);
     let origin = IndexOrigin::Resize { index: source.name.clone(), uuid: source.uuid.clone() };
-    let (mapping, aliases) = (Mapping::clone(&source.mapping), new.own_aliases()?);
+    let mapping = Mapping::clone(&source.mapping);
+    let aliases = new.own_aliases()?;
     CopySource::new(&state, &source.name, []).pass_rules_on(&state, &request.target, aliases.keys(), &mut settings);
     let copy = IndexMetadata { name: request.target.clone(), settings: settings.clone().into(), ..IndexMetadata::clone(source) };
     restrictions::refuse_older_follower(services, context, &state, &copy).await?;

@@ -73,7 +73,8 @@ pub async fn execute(services: &Services, context: &Context, names: IndexNames) 
 
 /// Resolves an expression among the names of this cluster.
 pub(crate) fn in_cluster(services: &Services, context: &Context, names: &IndexNames) -> Result<Resolved> {
-    let (state, options) = (services.cluster.state(), names.options);
+    let state = services.cluster.state();
+    let options = names.options;
     let is_allowed = |name: &str| access::allows_index(&services.access, context, &[ACTION], name);
     let mut found = Resolved { data_streams: data_streams::matching(&state, &names.names), ..Resolved::default() };
     found.data_streams.retain(|name, _| is_allowed(name));

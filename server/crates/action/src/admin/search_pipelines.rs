@@ -72,7 +72,8 @@ pub async fn finish(run: Option<SearchRun>, response: SearchResponse) -> Result<
     let Some(run) = run else { return Ok(response) };
     let mut response = response;
     let reranks = run.reranks();
-    let (service, mut hits) = (run.service(), std::mem::take(&mut response.hits));
+    let service = run.service();
+    let mut hits = std::mem::take(&mut response.hits);
     let (processor_results, hits) = service.in_turn(move || run.change_hits(&mut hits).map(|results| (results, hits))).await?;
     if reranks {
         response.max_score = hits.iter().filter_map(|(_, hit)| hit.score).reduce(f32::max);

@@ -37,7 +37,8 @@ fn show_fields(parent: &mut Value, default_search: Option<&str>) {
 /// Shows the analyzers for indexing, searches and phrases up to the last that differs from the one before it.
 fn show_analyzers(field: &mut Map<String, Value>, default_search: Option<&str>) {
     let keys = [("analyzer", None), ("search_analyzer", default_search), ("search_quote_analyzer", None)];
-    let (mut names, mut shown) = (vec![Value::from("default")], 0);
+    let mut names = vec![Value::from("default")];
+    let mut shown = 0;
     for (at, (key, default)) in keys.into_iter().enumerate() {
         let name = field.get(key).cloned().or(default.map(Value::from)).unwrap_or_else(|| names[at].clone());
         if name != names[at] {

@@ -23,7 +23,9 @@ pub(super) const NO_CONTEXTS: &str = "an index [context] is not supported: there
 /// `x_content_parse_exception` with line and column; `illegal_argument_exception` if a required field is missing.
 pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
     let parser = "component_template";
-    let (mut template, mut version, mut meta) = (None, None, None);
+    let mut template = None;
+    let mut version = None;
+    let mut meta = None;
     for_each_field(&json::parse_tree(body)?, |name, node| {
         match name {
             "template" => template = Some(within(parser, name, node, parts(node))?),
@@ -43,7 +45,8 @@ pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
 /// As [`component`].
 pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
     let parser = "index_template";
-    let (mut read, mut patterns) = (IndexTemplate::default(), None);
+    let mut read = IndexTemplate::default();
+    let mut patterns = None;
     for_each_field(&json::parse_tree(body)?, |name, node| {
         match name {
             "index_patterns" => patterns = Some(within(parser, name, node, texts(node))?),

@@ -387,8 +387,8 @@ mod tests {
 
     #[test]
     fn legacy_mappings_mix_as_plain_json_and_composable_ones_by_field() {
-        let (lower, own) =
-            (json!({"properties": {"a": {"type": "keyword"}}}), json!({"properties": {"a": {"properties": {"x": {"type": "long"}}}}}));
+        let lower = json!({"properties": {"a": {"type": "keyword"}}});
+        let own = json!({"properties": {"a": {"properties": {"x": {"type": "long"}}}}});
         assert!(mapping_of(&layers(true, vec![lower.clone()]), &own).is_err());
         assert_eq!(mapping_of(&layers(false, vec![lower]), &own).unwrap().to_json(), own);
     }

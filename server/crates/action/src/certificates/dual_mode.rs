@@ -42,7 +42,8 @@ pub(super) fn start(services: &Services) {
 /// The update ends dual mode while a node has no TLS or does not answer.
 pub(crate) async fn check_settings(services: &Services, context: &Context, proposed: &Settings) -> Result<()> {
     let state = services.cluster.state();
-    let (before, after) = (DUAL_MODE.explicit(&*state), DUAL_MODE.explicit(proposed));
+    let before = DUAL_MODE.explicit(&*state);
+    let after = DUAL_MODE.explicit(proposed);
     if before == after || after == Some(true) || (before, after) == (Some(false), None) {
         return Ok(());
     }

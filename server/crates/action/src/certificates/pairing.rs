@@ -50,7 +50,8 @@ pub async fn invite(
     if lifetime > LIFETIME_MAX {
         return Err(Error::illegal_argument("a pairing code is valid for at most [24h]"));
     }
-    let ((code, key), now_millis) = (PairingKey::generate(), clock::wall_millis());
+    let (code, key) = PairingKey::generate();
+    let now_millis = clock::wall_millis();
     let expires_millis = now_millis + i64::try_from(lifetime.as_millis()).unwrap_or_default();
     let invitation = Invitation { key: key.0, expires_millis, roles: roles_or_default(roles) };
     services.cluster.submit(context, Command::Trust(Box::new(TrustCommand::Invite { invitation, now_millis }))).await?;
@@ -88,7 +89,8 @@ pub(super) async fn redeem(
     code: &str,
     roles: Option<BTreeSet<String>>,
 ) -> Result<RemoteCertificates> {
-    let (key, own) = (PairingKey::of_code(code)?, own_offer(services)?);
+    let key = PairingKey::of_code(code)?;
+    let own = own_offer(services)?;
     let request = wire::PairMessage { offer: own.clone(), proof: key.prove(&[&own[..]]).into() };
     let mut last = Error::illegal_argument("a remote cluster needs an address");
     for address in addresses {
@@ -105,7 +107,8 @@ pub(super) async fn redeem(
 }
 
 fn own_offer(services: &Services) -> Result<bytes::Bytes> {
-    let (tls, state) = (tls_of(&services.cluster)?, services.cluster.state());
+    let tls = tls_of(&services.cluster)?;
+    let state = services.cluster.state();
     to_bytes(&Offer { uuid: state.cluster_uuid.clone(), name: state.cluster_name.clone(), certificates: tls.own_certificates() })
 }
 

@@ -78,7 +78,8 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
             pairing::redeem(services, context, (addresses.as_slice(), server_name.as_str()), code, request.roles.clone()).await?;
         changes.insert(REMOTE_FINGERPRINTS.key_for(alias), json!(trusted::fingerprints(&certificates)));
     }
-    let (state, settings) = (services.cluster.state(), proposed(&services.cluster, &changes)?);
+    let state = services.cluster.state();
+    let settings = proposed(&services.cluster, &changes)?;
     let described = match services.remotes.try_out(&state, &settings, alias).await {
         Ok(described) => described,
         Err(error) => {

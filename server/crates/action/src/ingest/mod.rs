@@ -26,7 +26,8 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
         let reason = format!("Pipeline id [{id}] exceeds maximum length of {ID_BYTES_MAX} UTF-8 bytes (actual: {} bytes)", id.len());
         return Err(Error::illegal_argument(reason));
     }
-    let (state, processors_max) = (services.cluster.state(), MAX_INGEST_PROCESSORS.get(&services.cluster_settings()));
+    let state = services.cluster.state();
+    let processors_max = MAX_INGEST_PROCESSORS.get(&services.cluster_settings());
     let shown = context.warnings.clone();
     let checked = move || {
         validate(&id, &definition, &state.scripts, processors_max)?;
@@ -61,6 +62,7 @@ pub fn get(state: &ClusterState, patterns: &[String]) -> Map<String, Value> {
 #[tandem_common::boxed]
 pub async fn simulate(services: &Services, id: Option<String>, body: Value, verbose: bool) -> Result<Vec<Simulated>> {
     let request = SimulateRequest { id, body, verbose, processors_max: MAX_INGEST_PROCESSORS.get(&services.cluster_settings()) };
-    let (service, state) = (Arc::clone(&services.ingest), services.cluster.state());
+    let service = Arc::clone(&services.ingest);
+    let state = services.cluster.state();
     services.ingest.in_turn(move || simulate::run(&service, &state, &request)).await
 }

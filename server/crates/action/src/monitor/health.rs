@@ -178,7 +178,8 @@ pub async fn execute(services: &Services, context: &Context, request: HealthRequ
 
 /// Waits until the conditions hold. Also rechecks when a shard becomes active on this node, which needs no new cluster state.
 async fn await_conditions(services: &Services, request: &HealthRequest, wait: &Wait) -> HealthResponse {
-    let (mut states, mut shards) = (services.cluster.watch(), services.indices.changes());
+    let mut states = services.cluster.watch();
+    let mut shards = services.indices.changes();
     loop {
         let state = states.borrow_and_update().clone();
         shards.borrow_and_update();

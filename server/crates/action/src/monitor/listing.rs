@@ -89,7 +89,8 @@ pub fn page(services: &Services, names: &IndexNames, request: &PageRequest) -> R
 fn page_of(mut indices: Vec<Listed>, request: &PageRequest) -> Page {
     let directed = |order: std::cmp::Ordering| if request.newest_first { order.reverse() } else { order };
     indices.sort_by(|a, b| directed(a.cmp(b)));
-    let (mut page, mut entries) = (Page::default(), 0);
+    let mut page = Page::default();
+    let mut entries = 0;
     for index in &indices {
         let (parts, size) = if request.unit == Unit::Shard { (index.shards, index.copies_per_shard) } else { (1, 1) };
         let is_later = |shard: &u32| {
@@ -119,7 +120,8 @@ mod tests {
 
     fn pages(unit: Unit, size: usize, newest_first: bool) -> Vec<String> {
         let index = |creation_date, name: &str| Listed { creation_date, name: name.to_owned(), shards: 3, copies_per_shard: 2 };
-        let (mut request, mut pages) = (PageRequest { unit, size, newest_first, after: None }, Vec::new());
+        let mut request = PageRequest { unit, size, newest_first, after: None };
+        let mut pages = Vec::new();
         loop {
             let page = page_of(vec![index(2, "a"), index(1, "c"), index(1, "b")], &request);
             pages.push(page.indices.iter().map(|(name, shards)| format!("{name}{shards:?}")).collect::<Vec<_>>().join(" "));

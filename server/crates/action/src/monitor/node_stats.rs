@@ -157,7 +157,8 @@ pub type NodeStatsResult = (NodeDescription, Result<NodeStats>);
 /// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
-    let (nodes, mut asked) = (nodes::pick(&services.cluster, filter), Vec::new());
+    let nodes = nodes::pick(&services.cluster, filter);
+    let mut asked = Vec::new();
     for node in &nodes {
         asked.push(ask(services, context, &node.id, GetNodeStatsWithoutShards, STATS_TIMEOUT));
     }
@@ -216,7 +217,8 @@ async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
     let (in_flight, writes) = services.memory_use();
     let total = memory::total();
     let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
-    let (state, transport) = (services.cluster.state(), net::transport_stats());
+    let state = services.cluster.state();
+    let transport = net::transport_stats();
     Ok(NodeStats {
         shards: None,
         usage: services.task_manager.usage(),

@@ -113,7 +113,8 @@ fn may_serve_others(now: &ClusterState, before: &ClusterState) -> bool {
 pub fn start(services: &Services) {
     let services = services.clone();
     services.tasks.clone().spawn("shard-totals", async move {
-        let (mut states, mut changes) = (services.cluster.watch(), services.indices.changes());
+        let mut states = services.cluster.watch();
+        let mut changes = services.indices.changes();
         loop {
             let mut seen = services.cluster.state();
             let looked = read(&services, |ledger| (ledger.serving.len(), !ledger.leaving.is_empty())).await;

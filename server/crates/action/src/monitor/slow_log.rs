@@ -79,14 +79,20 @@ macro_rules! entry {
 /// Logs the query phase on a shard if it was slow.
 pub fn query(shard: &ShardId, settings: &Settings, source: &SearchSource, took: Duration, total_hits: Option<u64>) {
     let Some(level) = level_of_phase(&QUERY, settings, took) else { return };
-    let (index, shard, (took, took_millis), (stats, source)) = (shard.index.as_str(), shard.shard, times(took), described(source));
+    let index = shard.index.as_str();
+    let shard = shard.shard;
+    let (took, took_millis) = times(took);
+    let (stats, source) = described(source);
     entry!("slowlog::search::query", level, index, shard, %took, took_millis, total_hits, %stats, %source, "slow query phase");
 }
 
 /// Logs the fetch phase on a shard if it was slow.
 pub fn fetch(shard: &ShardId, settings: &Settings, source: &SearchSource, took: Duration) {
     let Some(level) = level_of_phase(&FETCH, settings, took) else { return };
-    let (index, shard, (took, took_millis), (stats, source)) = (shard.index.as_str(), shard.shard, times(took), described(source));
+    let index = shard.index.as_str();
+    let shard = shard.shard;
+    let (took, took_millis) = times(took);
+    let (stats, source) = described(source);
     entry!("slowlog::search::fetch", level, index, shard, %took, took_millis, %stats, %source, "slow fetch phase");
 }
 
@@ -116,12 +122,18 @@ impl SlowSearch {
     /// Logs the request if it was slow.
     pub fn end(self, context: &Context, response: &SearchResponse) {
         let Some(level) = self.thresholds.level(response.took) else { return };
-        let (indices, (took, took_millis), (stats, source)) = (one_line(&self.indices), times(response.took), described(&self.source));
-        let (query_millis, fetch_millis) = (times(response.phase_took.query).1, times(response.phase_took.fetch).1);
-        let (total_hits, shards, failed_shards) = (response.total.map(|total| total.value), response.shards.total, response.shards.failed);
+        let indices = one_line(&self.indices);
+        let (took, took_millis) = times(response.took);
+        let (stats, source) = described(&self.source);
+        let query_millis = times(response.phase_took.query).1;
+        let fetch_millis = times(response.phase_took.fetch).1;
+        let total_hits = response.total.map(|total| total.value);
+        let shards = response.shards.total;
+        let failed_shards = response.shards.failed;
         let user = if let Subject::User(user) = &context.subject { Some(one_line(&user.name)) } else { None };
         let opaque_id = context.opaque_id.as_deref().map(one_line);
-        let (user, opaque_id) = (user.as_deref(), opaque_id.as_deref());
+        let user = user.as_deref();
+        let opaque_id = opaque_id.as_deref();
         entry!(
             "slowlog::request", level, took_millis, %took, %indices, query_millis, fetch_millis, total_hits, shards, failed_shards, user,
             opaque_id, %stats, %source, "slow search request"
@@ -159,12 +171,16 @@ impl SlowWrites {
     pub fn end(self) {
         let together = clock::now().saturating_duration_since(self.began);
         let bytes = self.documents.iter().map(|(_, _, source)| source.len()).sum::<usize>().max(1);
-        let (index, shard) = (self.index.name.as_str(), self.shard);
+        let index = self.index.name.as_str();
+        let shard = self.shard;
         for (id, routing, source) in &self.documents {
             let took = together.mul_f64(source.len() as f64 / bytes as f64);
             let Some(level) = self.thresholds.level(took) else { continue };
-            let (id, routing, source) = (one_line(id), routing.as_deref().map(one_line), excerpt(source, &self.index.settings));
-            let ((took, took_millis), routing) = (times(took), routing.as_deref());
+            let id = one_line(id);
+            let routing = routing.as_deref().map(one_line);
+            let source = excerpt(source, &self.index.settings);
+            let (took, took_millis) = times(took);
+            let routing = routing.as_deref();
             entry!("slowlog::index", level, index, shard, %took, took_millis, %id, routing, %source, "slow document");
         }
     }
@@ -177,7 +193,8 @@ fn excerpt(source: &[u8], settings: &Settings) -> String {
         number => number.parse().unwrap_or(0),
     };
     let keeps_spaces = known::SLOW_INDEXING_REFORMAT.text(settings) == "false";
-    let (mut in_string, mut escaped) = (false, false);
+    let mut in_string = false;
+    let mut escaped = false;
     let is_shown = |char: &char| {
         in_string ^= *char == '"' && !escaped;
         escaped = *char == '\\' && !escaped;

@@ -49,7 +49,8 @@ crate::requests! {
 /// The stores of this node's open copies of these indices.
 async fn local(services: &Services, uuids: &[IndexUuid]) -> Result<Vec<(ShardKey, Store)>> {
     let keys: Vec<ShardKey> = services.indices.open_copies(uuids).into_iter().map(|(key, _)| key).collect();
-    let (indices, data_path) = (services.indices.clone(), data_path(services));
+    let indices = services.indices.clone();
+    let data_path = data_path(services);
     let read = move |key| {
         // A copy may be deleted or replaced concurrently. That must not fail the request for the others.
         let commit = CommitStats::read(&indices.shard_folder(&key)).ok().flatten();

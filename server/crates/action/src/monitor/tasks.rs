@@ -174,7 +174,8 @@ async fn handle_local(services: &Services, order: NodeTasksRequest) -> Result<Ve
 /// `resource_not_found_exception` if the task is unknown or its node is not in the cluster.
 #[tandem_common::boxed]
 pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Option<Duration>) -> Result<Task> {
-    let (node, id) = (&task.node, task.id);
+    let node = &task.node;
+    let id = task.id;
     if !services.cluster.state().nodes.contains_key(node) {
         let reason =
             format!("task [{node}:{id}] belongs to the node [{node}] which isn't part of the cluster and there is no record of the task");

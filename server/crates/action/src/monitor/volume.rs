@@ -60,7 +60,11 @@ fn find(path: &Path, mounts: &[MountInfo], diskstats: &str) -> Option<Volume> {
 
     let mut disks = diskstats.lines().filter_map(|line| DiskStat::from_line(line).ok());
     let disk = disks.find(|disk| mount.majmin == format!("{}:{}", disk.major, disk.minor));
-    Some(Volume { mount: format!("{} ({source})", mount.mount_point.display()), kind: mount.fs_type.clone(), device: disk.map(device_stats) })
+    Some(Volume {
+        mount: format!("{} ({source})", mount.mount_point.display()),
+        kind: mount.fs_type.clone(),
+        device: disk.map(device_stats),
+    })
 }
 
 fn device_stats(disk: DiskStat) -> DeviceStats {

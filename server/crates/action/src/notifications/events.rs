@@ -83,7 +83,8 @@ pub fn start(services: &Services) {
 
 /// Returns the events of replication between two states. Indices with the same fate share one. Pure.
 fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
-    let (mut paused, mut opened) = (BTreeMap::<&str, Vec<&str>>::new(), Vec::new());
+    let mut paused = BTreeMap::<&str, Vec<&str>>::new();
+    let mut opened = Vec::new();
     for (name, entry) in after.replications.iter().filter(|(_, entry)| !entry.is_running()) {
         if before.replications.get(name).is_none_or(|old| old.is_running()) {
             paused.entry(&entry.reason).or_default().push(name);
@@ -106,7 +107,8 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
         events.push(Event { kind: "follower_paused", title, text, details: json!({"indices": indices, "reason": reason}) });
     }
     for group in before.groups.values().filter(|group| promoted(&group.name)) {
-        let (name, leader) = (&group.name, &group.peer.name);
+        let name = &group.name;
+        let leader = &group.peer.name;
         let text = format!("This cluster has taken over {} from [{leader}], and takes its writes.", named_group(name));
         events.push(Event {
             kind: "takeover",
@@ -144,7 +146,8 @@ fn two_leaders(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
         }
     }
     let event = |details: &TwoLeaders<'_>| {
-        let (other, names) = (details.other_cluster, listed(&[details.groups.as_slice(), details.indices.as_slice()].concat()));
+        let other = details.other_cluster;
+        let names = listed(&[details.groups.as_slice(), details.indices.as_slice()].concat());
         let text =
             format!("This cluster and [{other}] both take writes to {names}, and neither gets those of the other. Run tandem doctor.");
         Event { kind: "two_leaders", title: "Two clusters lead", text, details: serde_json::to_value(details).unwrap_or_default() }

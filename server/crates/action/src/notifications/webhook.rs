@@ -159,7 +159,8 @@ fn undelivered(status: u16, url: &Url, why: &str) -> Error {
 
 /// Rereads the trusted authorities, so that renewed ones need no restart.
 pub(super) async fn client(services: &Services) -> Result<reqwest::Client> {
-    let (settings, folder) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned());
+    let settings = Arc::clone(&services.settings);
+    let folder = services.authenticator.folder().to_owned();
     outside::read_files("the CAs of webhooks", move || {
         let files = WEBHOOK_AUTHORITIES.get(&settings).iter().map(|path| fs::read(&folder.join(path))).collect::<Result<Vec<_>, _>>()?;
         let authorities = files.join(&b'\n');

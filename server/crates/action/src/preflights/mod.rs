@@ -87,7 +87,8 @@ crate::requests! {
 /// A node does not finish in time.
 #[tandem_common::boxed]
 pub async fn run(services: &Services, context: &Context, preflights: &[Preflight]) -> Result<Failures> {
-    let (state, here) = (services.cluster.state(), services.cluster.local_node());
+    let state = services.cluster.state();
+    let here = services.cluster.local_node();
     let mut asked = Vec::new();
     for node in state.nodes.values() {
         let preflights = preflights.iter().filter(|preflight| preflight.kind.nodes().has(node, here)).cloned().collect();

@@ -24,10 +24,16 @@ const REASON_CHARS_MAX: usize = 1_000;
 
 /// Returns the preflight checks that fail, with the reasons.
 #[tandem_common::boxed]
-pub(super) async fn run(services: &Services, context: &Context, version: u64, preflights: Vec<Preflight>) -> Result<Vec<(Preflight, String)>> {
+pub(super) async fn run(
+    services: &Services,
+    context: &Context,
+    version: u64,
+    preflights: Vec<Preflight>,
+) -> Result<Vec<(Preflight, String)>> {
     services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(too_slow)?;
     let state = services.cluster.state();
-    let (own, own_state) = (services.clone(), Arc::clone(&state));
+    let own = services.clone();
+    let own_state = Arc::clone(&state);
     let mut outcomes = blocking::run_stoppable(Lane::Requests, move || compute_all(&own, &own_state, preflights)).await?;
     let mut waiting = Vec::new();
     for (preflight, outcome) in &mut outcomes {
@@ -52,7 +58,8 @@ type Outcome = Option<Result<()>>;
 
 /// Runs the preflight checks that need only this node. It blocks.
 fn compute_all(services: &Services, state: &ClusterState, preflights: Vec<Preflight>) -> Result<Vec<(Preflight, Outcome)>> {
-    let (deadline, settings) = (clock::now() + NODE_LIMIT, settings::of_node(services));
+    let deadline = clock::now() + NODE_LIMIT;
+    let settings = settings::of_node(services);
     let mut indices = IndexPreflights::new(state, services.cluster.local_node());
     let mut outcomes = Vec::with_capacity(preflights.len());
     for mut preflight in preflights {
@@ -68,7 +75,8 @@ fn compute_all(services: &Services, state: &ClusterState, preflights: Vec<Prefli
             Kind::Analyzers => Some(indices.analyzers(name)),
             Kind::FieldTypes => Some(stored::field_types(services, state, name)),
             Kind::SetAside => {
-                outcomes.extend(stored::set_aside(services, state, &preflight).into_iter().map(|(failed, error)| (failed, Some(Err(error)))));
+                outcomes
+                    .extend(stored::set_aside(services, state, &preflight).into_iter().map(|(failed, error)| (failed, Some(Err(error)))));
                 continue;
             }
             Kind::Write => Some(write::run(services, state, name, &mut preflight.wanted)),
@@ -196,7 +204,8 @@ pub fn sign_in_files(state: &ClusterState) -> Vec<&str> {
 
 /// Returns the values whose keys end in `suffix`, at any depth.
 fn values_under<'a>(root: &'a Value, suffix: &str) -> Vec<&'a Value> {
-    let (mut found, mut open) = (Vec::new(), vec![root]);
+    let mut found = Vec::new();
+    let mut open = vec![root];
     while let Some(value) = open.pop() {
         open.extend(value.as_array().into_iter().flatten());
         for (key, inner) in value.as_object().into_iter().flatten() {

@@ -66,7 +66,8 @@ fn by_node(asking: &ShardRequestParams<'_>, source: &SearchSource, targets: &[Ta
     }
     let Some(query) = &source.query else { return by_node };
 
-    let (ranges, state) = (query.required_ranges(), asking.services.cluster.state());
+    let ranges = query.required_ranges();
+    let state = asking.services.cluster.state();
     for (position, target) in targets.iter().enumerate().filter(|(_, target)| ranges.has_date(&target.index.mapping)) {
         if let Some(node) = copies::nearest(asking.services, &state, (&target.index, target.shard), asking.preference) {
             by_node.entry(node).or_default().push(position);

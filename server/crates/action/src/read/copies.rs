@@ -102,7 +102,8 @@ fn ordered(state: &ClusterState, index: &IndexUuid, shard: u32, me: &NodeId, pre
         Preference::Session(text) => text.bytes().fold(7usize, |hash, byte| hash.wrapping_mul(31).wrapping_add(usize::from(byte))),
         _ => turn,
     };
-    let (mut first, mut rest) = (Vec::new(), Vec::new());
+    let mut first = Vec::new();
+    let mut rest = Vec::new();
     for step in 0..placed.len() {
         let (copy, node) = placed[(turn.wrapping_add(step)) % placed.len()];
         let address = (node.id != *me).then(|| node.transport_address.clone());
@@ -297,7 +298,8 @@ pub(super) fn retain_named(targets: &mut Vec<Target>, preference: Option<&str>) 
 /// # Errors
 /// There are more shards than the cluster allows, or `_only_nodes` names no node.
 pub(super) fn check_search(services: &Services, targets: &[Target], preference: &Preference) -> Result<()> {
-    let (count, limit) = (targets.len() as i64, SHARD_COUNT_LIMIT.get(&services.cluster_settings()));
+    let count = targets.len() as i64;
+    let limit = SHARD_COUNT_LIMIT.get(&services.cluster_settings());
     if count > limit {
         let advice = format!("Update [{}] to a greater value to query that many shards at the same time.", SHARD_COUNT_LIMIT.key);
         return Err(Error::illegal_argument(format!("Trying to query {count} shards, which is over the limit of {limit}. {advice}")));
@@ -305,7 +307,9 @@ pub(super) fn check_search(services: &Services, targets: &[Target], preference: 
     if let (Preference::Nodes { names, only: true }, Some(first)) = (preference, targets.first())
         && !services.cluster.state().nodes.values().any(|node| is_named(node, names))
     {
-        let (names, index, shard) = (names.join(","), &first.index.name, first.shard);
+        let names = names.join(",");
+        let index = &first.index.name;
+        let shard = first.shard;
         return Err(Error::illegal_argument(format!("no data nodes with criteria [{names}] found for shard: [{index}][{shard}]")));
     }
     Ok(())
@@ -349,7 +353,8 @@ mod tests {
 
     #[test]
     fn a_preference_selects_and_orders_the_copies() {
-        let (state, me) = (state(), NodeId("n1".into()));
+        let state = state();
+        let me = NodeId("n1".into());
         let order = |preference: Option<&str>, turn| -> Vec<String> {
             let preference = Preference::parse(preference).unwrap();
             ordered(&state, &IndexUuid("u".into()), 0, &me, &preference, turn).into_iter().map(|copy| copy.node.0).collect()

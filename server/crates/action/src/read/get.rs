@@ -212,7 +212,8 @@ async fn visible_part(
     if shard.searcher().checkpoint < found.seq_no {
         shard.refresh().await?;
     }
-    let (searcher, id) = (shards::searcher(&cluster.state(), shard), id.to_owned());
+    let searcher = shards::searcher(&cluster.state(), shard);
+    let id = id.to_owned();
     let settings = shards::index_settings(cluster, &searcher.shard.index_uuid)?;
     shard.unless_damaged(blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await)
 }

@@ -6,8 +6,8 @@ use super::local_query::{Answered, LocalQuery, QueriedHere};
 use super::permission;
 use super::shards::{self, Target};
 use crate::Services;
-use crate::monitor::slow_log;
 use crate::decode::decode;
+use crate::monitor::slow_log;
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::ShardCalls;
@@ -264,7 +264,8 @@ pub async fn answer_fetch(services: &Services, _context: &Context, request: wire
         Some(source) => Arc::clone(source),
         None => Arc::new(decode(&request.source)?),
     };
-    let (shard, searcher) = (Arc::clone(&reader.shard), reader.searcher.clone());
+    let shard = Arc::clone(&reader.shard);
+    let searcher = reader.searcher.clone();
     let hits = fetch_here(&services.cluster, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
     Ok(wire::FetchResponse { hits: to_bytes(&hits)? })
 }

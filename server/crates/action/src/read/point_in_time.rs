@@ -99,7 +99,9 @@ pub async fn segments(services: &Services, context: &Context, ids: Vec<String>) 
                 Err(error) if permission::is_refusal(&error) => return Err(error),
                 _ => continue,
             };
-            let (index, shard, node) = (reader.qualified_index(), reader.shard, reader.host.node);
+            let index = reader.qualified_index();
+            let shard = reader.shard;
+            let node = reader.host.node;
             let copies = state.indices.get(&index).map(|index| state.copies(&index.uuid, shard)).unwrap_or_default();
             let primary = copies.iter().any(|copy| copy.primary && copy.node.as_ref() == Some(&node));
             found.push(ShardSegments { index, shard, primary, node, segments });

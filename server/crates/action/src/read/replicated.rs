@@ -91,13 +91,7 @@ crate::requests! {
 
 /// Runs on the primary's node. Waits until `shown` is confirmed or, without it, the end of the translog.
 #[tandem_common::boxed]
-async fn answer(
-    services: &Services,
-    context: &Context,
-    key: &ShardKey,
-    primary_term: PrimaryTerm,
-    shown: Option<SeqNo>,
-) -> Result<()> {
+async fn answer(services: &Services, context: &Context, key: &ShardKey, primary_term: PrimaryTerm, shown: Option<SeqNo>) -> Result<()> {
     let (shard, own) = services.indices.active_primary(key)?;
     if own < primary_term {
         return Err(Error::ShardNotReady { reason: format!("{} primary shard has moved", shard.shard_id()) });

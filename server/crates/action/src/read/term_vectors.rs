@@ -64,7 +64,8 @@ impl ShardRead for TermVectorsRead {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: TermVectorsRequest) -> Result<TermVectorsResponse> {
     let TermVectorsRequest { get, artificial, options } = request;
-    let (started, state) = (clock::now(), services.cluster.state());
+    let started = clock::now();
+    let state = services.cluster.state();
     let index = get::permitted_index(services, context, TermVectorsRead::ACTION, &get.index)?;
     resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
     let respond = |version, vectors| TermVectorsResponse {

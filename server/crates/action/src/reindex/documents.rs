@@ -32,7 +32,8 @@ pub(super) fn writes(
 ) -> Result<Vec<Option<DocumentWrite>>> {
     let mut runner =
         request.script.as_ref().map(|script| script.compile(&contexts::UPDATE, stored)).transpose()?.map(|script| script.runner());
-    let (mut writes, mut bytes) = (Vec::with_capacity(documents.len()), 0);
+    let mut writes = Vec::with_capacity(documents.len());
+    let mut bytes = 0;
     for found in documents.iter().take_while(|_| !cancelled.is_cancelled()) {
         let write = plain_write(&request.operation, found)?;
         let write = match &mut runner {

@@ -154,7 +154,10 @@ impl Job {
         let slices = self.request.plan(&self.services.cluster.state())?;
         self.progress.divide(slices);
         let workers = (0..slices).map(|slice| Worker::new(self, slice, slices).run());
-        let (mut timed_out, mut failures, mut written, mut error) = (false, Vec::new(), BTreeSet::new(), None);
+        let mut timed_out = false;
+        let mut failures = Vec::new();
+        let mut written = BTreeSet::new();
+        let mut error = None;
         let mut unapplied = BTreeMap::<String, u64>::new();
         for Ended { timed_out: late, failures: failed, written: indices, unapplied: counts, error: stopped } in
             tandem_common::join_all(workers).await
@@ -173,7 +176,8 @@ impl Job {
         if self.request.refresh && !written.is_empty() {
             // Like the `refresh` of a write, this needs no permission of its own.
             let options = IndicesOptions { ignore_unavailable: true, ..IndicesOptions::default() };
-            let (context, indices) = (Context::background(Action("indices:admin/refresh")), written.into_iter().collect());
+            let context = Context::background(Action("indices:admin/refresh"));
+            let indices = written.into_iter().collect();
             broadcast::execute(&self.services, &context, IndexNames { names: indices, options }, BroadcastAction::Refresh).await?;
         }
         let status = self.progress.snapshot(self.guard.cancel_reason());

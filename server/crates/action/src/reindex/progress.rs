@@ -155,7 +155,8 @@ impl SliceProgress {
     /// Waits until the batch that started at `began` has lasted as long as the rate requires. Raising the rate shortens the wait. Lowering
     /// it applies from the next batch on, because the scroll is kept alive only for the `planned` time.
     pub(super) async fn pause(&self, slice: u32, (began, documents): (Instant, usize), planned: Duration, cancelled: &CancellationToken) {
-        let (mut rate, since) = (self.rate.subscribe(), clock::now());
+        let mut rate = self.rate.subscribe();
+        let since = clock::now();
         let mut until = began + planned;
         loop {
             until = until.min(began + self.time_for(documents));

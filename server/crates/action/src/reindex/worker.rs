@@ -92,7 +92,8 @@ impl<'a> Worker<'a> {
     async fn copy(&mut self, source: &mut Source) -> Result<()> {
         let job = self.job;
         let keep_alive = job.request.search.scroll.unwrap_or_default();
-        let (mut last_batch, mut is_first) = ((clock::now(), 0), true);
+        let mut last_batch = (clock::now(), 0);
+        let mut is_first = true;
         loop {
             let planned = job.progress.time_for(last_batch.1);
             // A batch may hold as much as a request. A busy node does not refuse it, since that would end the task.
@@ -145,7 +146,9 @@ impl<'a> Worker<'a> {
 
     async fn write_page(&mut self, found: Vec<Found>, budget: Budget) -> Result<()> {
         let Job { services, context, request, .. } = self.job;
-        let (shared, stored, cancelled) = (Arc::clone(request), Arc::clone(&services.cluster.state().scripts), self.cancelled.clone());
+        let shared = Arc::clone(request);
+        let stored = Arc::clone(&services.cluster.state().scripts);
+        let cancelled = self.cancelled.clone();
         let scripted = blocking::run_in(Lane::Requests, move || Ok((documents::writes(&shared, &stored, &found, &cancelled)?, found)));
         let (mut writes, found) = budget.count(Box::pin(scripted)).await?;
         documents::confine(&services.cluster.state(), request, &mut writes)?;
@@ -156,7 +159,8 @@ impl<'a> Worker<'a> {
         }
         drop(found);
         self.count(|counts| counts.noops += writes.iter().filter(|write| write.is_none()).count() as u64);
-        let (mut part, mut bytes) = (Vec::new(), 0);
+        let mut part = Vec::new();
+        let mut bytes = 0;
         for write in writes.into_iter().flatten() {
             bytes += documents::source_bytes(&write) + write.metadata_bytes();
             part.push(write);

@@ -44,7 +44,8 @@ pub async fn change_password(services: &Services, context: &Context, body: Value
         Some(false) => return Err(wrong()),
         None => return Err(Refusal::Status(429, "Too many passwords wait to be checked.".into())),
     }
-    let (reply, settings) = (Reply::ok(format!("'{name}' updated.")), Arc::clone(&services.settings));
+    let reply = Reply::ok(format!("'{name}' updated."));
+    let settings = Arc::clone(&services.settings);
     let editor = move |document: &mut SecurityDocument| -> Result<Edited, Refusal> {
         let user = document.users.get_mut(&name).ok_or_else(|| Kind::Users.not_found(&name))?;
         if user.hash != checked && !passwords::verify(&current, &user.hash) {

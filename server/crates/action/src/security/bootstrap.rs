@@ -44,7 +44,8 @@ const ACTION: Action = Action("internal:security/initialize");
 /// # Errors
 /// The first password is weak, or a YAML file is invalid.
 pub async fn open(config: &Config) -> Result<Authenticator> {
-    let (settings, folder) = (config.settings(), config.folder());
+    let settings = config.settings();
+    let folder = config.folder();
     let authenticator = Authenticator::new(&settings, &folder);
     if SECURITY_DISABLED.get(&settings) {
         return Ok(authenticator);
@@ -90,7 +91,8 @@ pub(super) async fn run(services: &Services) {
         }
         clock::sleep(RETRY_PAUSE).await;
     };
-    let (settings, folder) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned());
+    let settings = Arc::clone(&services.settings);
+    let folder = services.authenticator.folder().to_owned();
     if let Err(error) = blocking::run(move || finish(&settings, &folder, &document, seed)).await {
         log::warn!(%error, "the security files of this node were not checked");
     }
@@ -105,7 +107,8 @@ async fn propose(services: &Services, slot: &mut Option<Seed>) -> Result<Option<
     if let Some(document) = services.cluster.read_index(&context).await?.security.clone() {
         return Ok(Some(document));
     }
-    let (settings, folder) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned());
+    let settings = Arc::clone(&services.settings);
+    let folder = services.authenticator.folder().to_owned();
     let file = data_path(&settings).join(tandem_tls::PASSWORD_FILE);
     let seed = match slot.take() {
         Some(seed) => seed,

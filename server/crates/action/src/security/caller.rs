@@ -155,7 +155,9 @@ pub fn audit_refusal(cluster: &ClusterService, context: &Context) {
 
 /// Replaces the action groups among `permissions` with their actions.
 pub(super) fn expand(document: &SecurityDocument, permissions: &[String]) -> BTreeSet<String> {
-    let (mut actions, mut seen, mut open) = (BTreeSet::new(), BTreeSet::new(), permissions.to_vec());
+    let mut actions = BTreeSet::new();
+    let mut seen = BTreeSet::new();
+    let mut open = permissions.to_vec();
     while let Some(name) = open.pop() {
         match builtin_action_groups().get(&name).or_else(|| document.action_groups.get(&name)) {
             Some(group) if seen.insert(name.clone()) => open.extend(group.allowed_actions.iter().cloned()),

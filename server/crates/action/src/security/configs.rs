@@ -223,7 +223,8 @@ pub async fn set_listener(services: &Services, context: &Context, name: &str, bo
     if let Some(body) = &body {
         shape::check(body, LISTENER, &["type"])?;
     }
-    let (own, verb) = (name.to_owned(), if body.is_some() { "updated" } else { "deleted" });
+    let own = name.to_owned();
+    let verb = if body.is_some() { "updated" } else { "deleted" };
     let editor = move |document: &mut SecurityDocument| {
         let mut listeners = document.config[LISTENERS].as_object().cloned().unwrap_or_default();
         match &body {

@@ -57,7 +57,8 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
     for _ in 0..ATTEMPTS_MAX {
         let state = services.cluster.read_index(context).await?;
         let before = state.security.clone().ok_or_else(not_initialized)?;
-        let (editor, old) = (Arc::clone(&editor), Arc::clone(&before));
+        let editor = Arc::clone(&editor);
+        let old = Arc::clone(&before);
         let remembers_users = state.feature_level >= feature_level::FORMER_USERS;
         let work = move || {
             let mut new = SecurityDocument::clone(&old);

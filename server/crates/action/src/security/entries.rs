@@ -186,7 +186,9 @@ impl Kind {
             Kind::NodesDn => (NODES_DN, &["nodes_dn"]),
         };
         shape::check(body, &[fields, COMMON].concat(), mandatory)?;
-        let (flags, description, list) = (flags_of(body), description_of(body), |key: &str| texts(&body[key]));
+        let flags = flags_of(body);
+        let description = description_of(body);
+        let list = |key: &str| texts(&body[key]);
         match self {
             Kind::Users => {
                 if name.contains(':') {
@@ -227,7 +229,8 @@ impl Kind {
                 insert(&mut document.role_mappings, name, mapping)
             }
             Kind::ActionGroups => {
-                let (allowed_actions, kind) = (list("allowed_actions"), body["type"].as_str().map(str::to_owned));
+                let allowed_actions = list("allowed_actions");
+                let kind = body["type"].as_str().map(str::to_owned);
                 if allowed_actions.iter().any(|action| action == name) {
                     return Err(Refusal::bad(format!("{name} cannot be an allowed_action of itself")));
                 }
@@ -236,7 +239,8 @@ impl Kind {
                 insert(&mut document.action_groups, name, ActionGroup { allowed_actions, kind, description, flags })
             }
             Kind::Tenants => {
-                let (alias, is_new) = (alias_of("", name), !document.tenants.contains_key(name));
+                let alias = alias_of("", name);
+                let is_new = !document.tenants.contains_key(name);
                 if let Some(other) = document.tenants.keys().find(|other| is_new && alias_of("", other) == alias) {
                     return Err(Refusal::bad(format!("'{name}' would share its index with the tenant '{other}'.")));
                 }

@@ -28,7 +28,8 @@ struct View {
 /// # Errors
 /// The entry does not exist or is hidden.
 pub fn get(services: &Services, context: &Context, kind: Kind, name: Option<&str>) -> Result<Map<String, Value>, Refusal> {
-    let (view, document) = (View::of(services, context, kind)?, document(services)?);
+    let view = View::of(services, context, kind)?;
+    let document = document(services)?;
     match name {
         Some(name) => Ok(Map::from_iter([(name.to_owned(), view.existing(&document, kind, name)?)])),
         None => Ok(view.all(&document)),
@@ -41,7 +42,8 @@ pub fn get(services: &Services, context: &Context, kind: Kind, name: Option<&str
 /// The body is invalid, or the caller may not change the entry.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, kind: Kind, name: &str, body: Value) -> Result<Reply, Refusal> {
-    let (view, own) = (View::of(services, context, kind)?, name.to_owned());
+    let view = View::of(services, context, kind)?;
+    let own = name.to_owned();
     let editor =
         move |document: &mut SecurityDocument| Ok(Edited { created: view.put(document, &own, body.clone())?, ..Edited::default() });
     let edited = edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
@@ -54,7 +56,8 @@ pub async fn put(services: &Services, context: &Context, kind: Kind, name: &str,
 /// It does not exist, the caller may not change it, or it is a user whose `tokens` are in the way.
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, kind: Kind, name: &str, tokens: LiveTokens) -> Result<Reply, Refusal> {
-    let (view, own) = (View::of(services, context, kind)?, name.to_owned());
+    let view = View::of(services, context, kind)?;
+    let own = name.to_owned();
     let editor = move |document: &mut SecurityDocument| view.delete(document, &own, tokens).map(|()| Edited::default());
     edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
     Ok(Reply::ok(format!("'{name}' deleted.")))
@@ -73,7 +76,8 @@ pub async fn patch(
     body: Value,
     tokens: LiveTokens,
 ) -> Result<Reply, Refusal> {
-    let (view, operations) = (View::of(services, context, kind)?, Patch::parse(body)?);
+    let view = View::of(services, context, kind)?;
+    let operations = Patch::parse(body)?;
     let message = name.as_ref().map_or_else(|| "Resource updated.".to_owned(), |name| format!("'{name}' updated."));
     let editor =
         move |document: &mut SecurityDocument| view.patch(document, name.as_deref(), &operations, tokens).map(|()| Edited::default());
@@ -217,7 +221,8 @@ impl Patch {
             return Err(Refusal::bad(format!("A patch may have at most {OPERATIONS_MAX} operations.")));
         }
         for operation in operations {
-            let (kind, path) = (operation["op"].as_str().unwrap_or_default(), operation["path"].as_str().unwrap_or_default());
+            let kind = operation["op"].as_str().unwrap_or_default();
+            let path = operation["path"].as_str().unwrap_or_default();
             if !matches!(kind, "add" | "replace" | "remove") {
                 return Err(Refusal::bad(format!("Unsupported patch operation: {kind}")));
             }

@@ -42,7 +42,8 @@ pub fn filter(users: &mut Map<String, Value>, wanted: &str) {
 pub async fn issue_password(services: &Services, context: &Context, name: &str) -> Result<String, Refusal> {
     resources::require_changeable(services, context, Kind::Users, name)?;
     let password = passwords::generate();
-    let (own_name, own_password) = (name.to_owned(), password.clone());
+    let own_name = name.to_owned();
+    let own_password = password.clone();
     let editor = move |document: &mut SecurityDocument| -> Result<Edited, Refusal> {
         let account = document.users.get_mut(&own_name).filter(|user| user.is_enabled_service());
         let account = account.ok_or_else(|| Refusal::bad("An auth token could not be generated for the specified account."))?;

@@ -72,7 +72,8 @@ fn check_default(document: &SecurityDocument) -> Result<(), Refusal> {
 /// Gives a sign-in configuration that replaces `old` its state of tenants. Only a change of `multitenancy_enabled` changes that state, so
 /// that an upgraded cluster is not switched by a tool that sends the same file again. Returns a note if the value is not in effect.
 pub(super) fn carry_over(old: &Value, new: &mut Value) -> Option<String> {
-    let (old, written) = (Tenancy::of(old), Tenancy::of(new).written());
+    let old = Tenancy::of(old);
+    let written = Tenancy::of(new).written();
     let changed = if written == old.written() { None } else { written };
     if changed.unwrap_or_else(|| old.is_on()) {
         tenancy::switch_on(new);
@@ -110,7 +111,8 @@ mod tests {
             (true, Some(true), None, true),
             (true, None, Some(false), false),
         ] {
-            let (mut old, mut new) = (config(before), config(after));
+            let mut old = config(before);
+            let mut new = config(after);
             if was_on {
                 tenancy::switch_on(&mut old);
             }

@@ -73,11 +73,13 @@ pub async fn create(services: &Services, context: &Context, body: Value) -> Resu
     validate_role(&permissions).map_err(|error| Refusal::bad(error.to_string()))?;
     let caller = Caller::of(services, context)?;
     refuse_excess(services, &caller, &permissions)?;
-    let (id, secret, now) =
-        (token_hash(&passwords::random_text(16))[..20].to_owned(), format!("os_{}", passwords::random_text(32)), clock::wall_millis());
+    let id = token_hash(&passwords::random_text(16))[..20].to_owned();
+    let secret = format!("os_{}", passwords::random_text(32));
+    let now = clock::wall_millis();
     let created_by = caller.user.name.clone();
     let token = ApiToken { name, hash: token_hash(&secret), permissions, created_by, issued_at_millis: now, expires_at_millis: now };
-    let (own, seconds) = (id.clone(), body["duration_seconds"].as_u64());
+    let own = id.clone();
+    let seconds = body["duration_seconds"].as_u64();
     let editor = move |document: &mut SecurityDocument| add(document, &own, token.clone(), seconds).map(|()| Edited::default());
     edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
     Ok((id, secret))
@@ -124,7 +126,8 @@ fn refuse_excess(services: &Services, caller: &Caller, permissions: &Role) -> Re
         return Ok(());
     }
     let state = services.cluster.state();
-    let (document, grants) = (document(services)?, services.access.authorizer.grants(&state, &services.settings, &caller.user));
+    let document = document(services)?;
+    let grants = services.access.authorizer.grants(&state, &services.settings, &caller.user);
     let excess = |what: String| Refusal::Status(403, format!("A token cannot have a permission that its creator lacks: {what}"));
     // Wildcards do not grant permissions that must be named explicitly.
     let is_special = |action: &str| (action.starts_with("restapi:") || action.starts_with("system:")) && !grants.spells(action);

@@ -32,7 +32,8 @@ struct Listed<'a> {
 
 impl<'a> Listed<'a> {
     fn new(repositories: &'a Repositories, job: &SnapshotShard) -> Self {
-        let (key, progress) = ((job.snapshot.clone(), job.index.clone(), job.shard), Arc::<Progress>::default());
+        let key = (job.snapshot.clone(), job.index.clone(), job.shard);
+        let progress = Arc::<Progress>::default();
         repositories.copies.lock().insert(key.clone(), Arc::clone(&progress));
         Self { repositories, key, progress }
     }

@@ -80,7 +80,8 @@ pub async fn execute(services: &Services, context: &Context, request: CreateSnap
     if !partial && !lacking.is_empty() {
         return Err(failed(&running.repository, &running.header, &format!("Indices don't have primary shards [{}]", lacking.join(", "))));
     }
-    let (name, header) = (running.repository.clone(), running.header.clone());
+    let name = running.repository.clone();
+    let header = running.header.clone();
     begin(services, context, &repository, running).await?;
     if wait_for_completion { Ok(Some(finished(services, context, &repository, &name, &header).await?)) } else { Ok(None) }
 }
@@ -125,7 +126,8 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
         chosen.insert(selected.name, Arc::new(RunningIndex { uuid: listed.uuid, base: Some(listed.record), shards: Vec::new() }));
     }
     if chosen.is_empty() {
-        let (uuid, patterns) = (&original.header.uuid, indices.names.join(","));
+        let uuid = &original.header.uuid;
+        let patterns = indices.names.join(",");
         let detail = format!("No indices in the source snapshot [{source}/{uuid}] matched requested pattern [{patterns}]");
         return Err(failed(name, &original.header, &detail));
     }

@@ -37,7 +37,8 @@ pub(super) async fn complete(services: &Services, uuid: &str) -> Result<()> {
     watch_shards(services, uuid).await?;
     let state = services.cluster.state();
     let Some(snapshot) = state.snapshots.running.get(uuid).filter(|snapshot| snapshot.stopped.is_none()) else { return Ok(()) };
-    let (repository, name) = (&snapshot.repository, &snapshot.header.name);
+    let repository = &snapshot.repository;
+    let name = &snapshot.header.name;
     match write(services, &state, snapshot).await {
         Ok(()) => {
             log::info!(repository, snapshot = name, "snapshot is written");
@@ -139,7 +140,8 @@ async fn write_records(repository: &Repository, state: &ClusterState, snapshot: 
     }
     let written: Vec<WrittenIndex> = stream::iter(writes).buffered(INDICES_IN_FLIGHT).try_collect().await?;
     let mut keys = BTreeSet::from([layout::keys_key(uuid)]);
-    let (mut indices, mut failures) = (BTreeMap::new(), Vec::new());
+    let mut indices = BTreeMap::new();
+    let mut failures = Vec::new();
     for (name, index) in snapshot.indices.keys().zip(written) {
         for (shard, outcome) in (0u32..).zip(index.shards) {
             if let ShardOutcome::Failed { node, reason } = outcome {
@@ -226,7 +228,8 @@ fn cloned(mut record: IndexRecord) -> IndexRecord {
 pub(super) async fn discard(services: &Services, uuid: &str) -> Result<()> {
     let state = services.cluster.state();
     let Some(snapshot) = state.snapshots.running.get(uuid) else { return Ok(()) };
-    let (repository, name) = (&snapshot.repository, &snapshot.header.name);
+    let repository = &snapshot.repository;
+    let name = &snapshot.header.name;
     log::warn!(repository, snapshot = name, why = ?snapshot.stopped, "snapshot is discarded");
     let waiting = with_time(&context(), STOP_WAIT);
     let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, &waiting, node, AwaitApplied(state.version), STOP_WAIT)).collect();

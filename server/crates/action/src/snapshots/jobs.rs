@@ -65,7 +65,8 @@ pub(super) fn start(services: &Services) {
 }
 
 fn wanted(cluster: &ClusterService, state: &ClusterState) -> BTreeSet<Job> {
-    let (all, me) = (&state.snapshots, &cluster.local_node().id);
+    let all = &state.snapshots;
+    let me = &cluster.local_node().id;
     let mut jobs = BTreeSet::new();
     for (uuid, snapshot) in all.running.iter().filter(|(_, snapshot)| snapshot.stopped.is_none()) {
         for (index, shard, _) in snapshot.shards().filter(|(_, _, outcome)| outcome.is_none()) {

@@ -252,7 +252,8 @@ struct Plan<'a> {
 
 impl<'a> Plan<'a> {
     fn new(request: &'a RestoreRequest, manifest: &'a Manifest) -> Result<Self> {
-        let (indices, aliases) = (Renaming::new(request.rename.as_ref())?, Renaming::new(request.rename_aliases.as_ref())?);
+        let indices = Renaming::new(request.rename.as_ref())?;
+        let aliases = Renaming::new(request.rename_aliases.as_ref())?;
         Ok(Self { id: random_text_id(), request, manifest, indices, aliases })
     }
 

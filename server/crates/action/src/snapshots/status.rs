@@ -99,7 +99,8 @@ pub async fn execute(services: &Services, context: &Context, request: StatusRequ
     }
     let any_runs = chosen.iter().any(|(_, info)| info.state == SnapshotState::InProgress);
     let copies = if any_runs { copies(services, context, &state).await } else { Copies::new() };
-    let (mut found, mut shards) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut shards = 0;
     for (repository, info) in chosen {
         let status = match state.snapshots.running.get(&info.header.uuid) {
             Some(running) => of_running(running, info, &copies),

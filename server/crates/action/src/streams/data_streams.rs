@@ -1,8 +1,8 @@
 //! `indices:admin/data_stream/{create,get,delete}`.
 
 use crate::Services;
-use crate::admin::token_rule;
 use crate::admin::create_index::{self, NewIndex};
+use crate::admin::token_rule;
 use crate::admin::{Acknowledged, delete_index, vector_format};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -104,9 +104,8 @@ pub(crate) fn matching(state: &ClusterState, names: &[String]) -> Streams {
             None => meant || name == "_all" || pattern::matches(name, stream),
         })
     };
-    let is_in_reach = |stream: &str| {
-        state.drill_over(stream).is_none_or(|drill| names.iter().any(|name| name.starts_with(&drill.terms.prefix)))
-    };
+    let is_in_reach =
+        |stream: &str| state.drill_over(stream).is_none_or(|drill| names.iter().any(|name| name.starts_with(&drill.terms.prefix)));
     state
         .data_streams
         .iter()

@@ -3,8 +3,8 @@
 use super::data_streams::backing_index;
 use super::{rollover_body, stats};
 use crate::Services;
-use crate::admin::token_rule;
 use crate::admin::create_index::{self, NewIndex};
+use crate::admin::token_rule;
 use crate::admin::vector_format;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -87,7 +87,8 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
         let contents = stats::contents(services, context, &state, &old).await;
         let age = Duration::from_millis(u64::try_from(clock::wall_millis().saturating_sub(old.creation_date)).unwrap_or(0));
         for condition in &conditions {
-            let ((name, limit), is_met) = (condition.shown(), condition.is_met(age, contents));
+            let (name, limit) = condition.shown();
+            let is_met = condition.is_met(age, contents);
             response.conditions.push((format!("[{name}: {limit}]"), is_met));
             if is_met {
                 met_conditions.insert(name.to_owned(), limit);

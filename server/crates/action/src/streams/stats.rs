@@ -37,7 +37,8 @@ pub async fn execute(services: &Services, context: &Context, names: &[String]) -
     let streams = data_streams::readable(services, context, &state, names, STATS)?;
     // The user's permission for these statistics has been checked. It does not cover the internal requests, so they run as the node.
     let context = &Context { subject: Subject::Node, ..context.clone() };
-    let (mut header, mut all) = (ShardsHeader::default(), Vec::new());
+    let mut header = ShardsHeader::default();
+    let mut all = Vec::new();
     for (name, stream) in streams {
         let options = IndicesOptions { ignore_unavailable: true, ..IndicesOptions::default() };
         let backing = IndexNames { names: vec![name.clone()], options };

@@ -73,7 +73,8 @@ mod tests {
         let limit = FailureLimit { bytes_max: 10_000, used: Arc::default() };
         let name = "é".repeat(1_000);
         let admitted = |mut error: Error| {
-            let (mut index, mut id) = (name.clone(), Some("1".to_owned()));
+            let mut index = name.clone();
+            let mut id = Some("1".to_owned());
             limit.admit(&mut index, &mut id, &mut error);
             (index, id, error)
         };

@@ -106,7 +106,7 @@ pub async fn on_follower(
             let calls = services.cluster.peers().shards(&address);
             services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await?;
             Ok(())
-            });
+        });
     }
 
     if asked.is_empty() {

@@ -84,8 +84,11 @@ fn shown(services: &CcrServices, context: &Context, name: &str, queue: &AlterQue
         true => format!("[{index}] {what}: {cause}"),
         false => format!("[{index}] {what}"),
     };
-    let blocked =
-        if queue.detail.is_empty() { None } else { queue.pending.front().map(|next| with_cause(&next.name, "cannot start", &queue.detail)) };
+    let blocked = if queue.detail.is_empty() {
+        None
+    } else {
+        queue.pending.front().map(|next| with_cause(&next.name, "cannot start", &queue.detail))
+    };
     let reason = match &queue.stop {
         Some(QueueStop::Failed { index, reason }) => Some(with_cause(index, "could not be altered", reason)),
         Some(QueueStop::Cancelled) | None => None,

@@ -12,8 +12,8 @@ use crate::plan::is_system;
 use crate::shape;
 use tandem_action::admin::vector_format;
 use tandem_api::alter::AlterRequest;
-use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_common::Result;
+use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_following::CcrServices;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names};
 

@@ -31,7 +31,8 @@ impl Mapping {
             let Some((from, to)) = rule.rsplit_once("=>") else {
                 return Err(Error::illegal_argument(format!("Invalid mapping rule : [{rule}]")));
             };
-            let (from, to) = (unescape(from.trim())?, unescape(to.trim())?);
+            let from = unescape(from.trim())?;
+            let to = unescape(to.trim())?;
             if from.is_empty() {
                 return Err(Error::illegal_argument("cannot match the empty string"));
             }
@@ -64,7 +65,8 @@ impl Mapping {
 
     /// Returns the longest match at the start of a text: its length in bytes and its replacement.
     fn longest(&self, text: &str) -> Option<(usize, &str)> {
-        let (mut node, mut best) = (self.nodes.first()?, None);
+        let mut node = self.nodes.first()?;
+        let mut best = None;
         for (byte, letter) in text.char_indices() {
             budget::tick();
             let Some(next) = node.next.get(&letter).and_then(|next| self.nodes.get(*next)) else { break };
@@ -113,8 +115,10 @@ impl CharFilter for Mapping {
     }
 
     fn apply(&self, text: &str) -> Filtered {
-        let (mut out, mut corrections) = (String::with_capacity(text.len()), Corrections::default());
-        let (mut byte, mut written) = (0, 0);
+        let mut out = String::with_capacity(text.len());
+        let mut corrections = Corrections::default();
+        let mut byte = 0;
+        let mut written = 0;
         while let Some(letter) = text.get(byte..).and_then(|rest| rest.chars().next()) {
             let Some((length, replacement)) = self.longest(text.get(byte..).unwrap_or_default()) else {
                 out.push(letter);

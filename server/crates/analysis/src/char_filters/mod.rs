@@ -67,7 +67,9 @@ impl Rewritten {
     }
 
     pub(crate) fn replace(&mut self, old: &str, new: &str) {
-        let (start, further, old_length) = (self.units, self.corrections.last(), utf16_length(old));
+        let start = self.units;
+        let further = self.corrections.last();
+        let old_length = utf16_length(old);
         self.keep(new);
         let new_length = self.units - start;
         if new_length < old_length {

@@ -37,8 +37,12 @@ impl CharFilter for PatternReplace {
     }
 
     fn apply(&self, text: &str) -> Filtered {
-        let (mut out, mut corrections) = (String::with_capacity(text.len()), Corrections::default());
-        let (mut at, mut copied, mut written, mut further) = (0, 0, 0_usize, 0_isize);
+        let mut out = String::with_capacity(text.len());
+        let mut corrections = Corrections::default();
+        let mut at = 0;
+        let mut copied = 0;
+        let mut written = 0_usize;
+        let mut further = 0_isize;
         while let Some(groups) = self.regex.groups_at(text, at) {
             let Some((start, end)) = groups.get(0) else { break };
             let skipped = text.get(copied..start).unwrap_or_default();

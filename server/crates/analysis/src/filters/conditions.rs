@@ -151,10 +151,13 @@ mod tests {
     /// Returns the tokens of a text that satisfy a script.
     fn wanted(script: &str) -> Result<String, String> {
         let mut runner = compile(script).map_err(reason)?.runner();
-        let (mut wanted, mut start_offset) = (Vec::new(), 0);
+        let mut wanted = Vec::new();
+        let mut start_offset = 0;
         for (position, (term, token_type)) in (0..).zip(WORDS) {
             let end_offset = start_offset + term.chars().count();
-            let (position_increment, position_length, keyword) = (1, 1, false);
+            let position_increment = 1;
+            let position_length = 1;
+            let keyword = false;
             let token = TokenView { term, position, position_increment, position_length, start_offset, end_offset, token_type, keyword };
             runner.set(0, token.value());
             if runner.run_bool(&mut NoDocument).map_err(reason)? {

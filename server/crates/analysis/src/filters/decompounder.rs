@@ -88,8 +88,8 @@ impl HyphenationDecompounder {
         };
         let file = read_bytes(path).map_err(|unusable| unusable.into_error(invalid))?;
         let hyphenator = Hyphenator::parse(&file).map_err(invalid)?;
-        let (no_sub_matches, no_overlapping_matches) =
-            (section.flag("no_sub_matches", false)?, section.flag("no_overlapping_matches", false)?);
+        let no_sub_matches = section.flag("no_sub_matches", false)?;
+        let no_overlapping_matches = section.flag("no_overlapping_matches", false)?;
         Ok(HyphenationDecompounder { common, hyphenator, no_sub_matches, no_overlapping_matches })
     }
 
@@ -101,7 +101,8 @@ impl HyphenationDecompounder {
 
     fn subwords<'w>(&self, word: &'w str) -> Vec<&'w str> {
         let bounds: Vec<usize> = word.char_indices().map(|(at, _)| at).chain([word.len()]).collect();
-        let (length, mut found) = (bounds.len() - 1, Vec::new());
+        let length = bounds.len() - 1;
+        let mut found = Vec::new();
         let only_longest = self.common.only_longest_match || self.no_sub_matches || self.no_overlapping_matches;
         if length < self.common.word_size_min || (only_longest && self.known(word).is_some()) {
             return found;

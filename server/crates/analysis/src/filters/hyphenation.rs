@@ -28,7 +28,8 @@ impl Hyphenator {
             hyphenator.classes.extend(class.chars().zip(class.chars().take(1).cycle()));
         }
         for pattern in entries("patterns") {
-            let (mut letters, mut weights) = (Vec::new(), vec![0]);
+            let mut letters = Vec::new();
+            let mut weights = vec![0];
             for letter in pattern.chars() {
                 if letter.is_ascii_digit() {
                     weights[letters.len()] = letter as u8 - b'0';
@@ -41,7 +42,8 @@ impl Hyphenator {
             hyphenator.patterns.insert(letters, weights);
         }
         for exception in entries("exceptions") {
-            let (mut letters, mut hyphens) = (Vec::new(), Vec::new());
+            let mut letters = Vec::new();
+            let mut hyphens = Vec::new();
             for syllable in exception.split(hyphen) {
                 letters.extend(syllable.chars());
                 hyphens.push(letters.len());
@@ -87,7 +89,9 @@ fn declared_encoding(file: &[u8]) -> Option<&'static Encoding> {
 
 /// Returns the text within each element, and the character that marks hyphens in exceptions.
 fn sections(xml: &str) -> quick_xml::Result<(HashMap<String, String>, char)> {
-    let (mut reader, mut sections, mut hyphen) = (Reader::from_str(xml), HashMap::<String, String>::new(), '-');
+    let mut reader = Reader::from_str(xml);
+    let mut sections = HashMap::<String, String>::new();
+    let mut hyphen = '-';
     let mut open = String::new();
     loop {
         let text = match reader.read_event()? {

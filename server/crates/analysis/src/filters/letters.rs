@@ -60,7 +60,8 @@ fn greek(letter: char) -> char {
 /// `nAthair` becomes `n-athair`.
 fn irish(text: &mut String) {
     let mut letters = text.chars();
-    let (first, second) = (letters.next(), letters.next());
+    let first = letters.next();
+    let second = letters.next();
     let vowel = second.is_some_and(|letter| matches!(letter, 'A' | 'E' | 'I' | 'O' | 'U' | 'Á' | 'É' | 'Í' | 'Ó' | 'Ú'));
     let small = |letter: char| if u32::from(letter) < 0x1_0000 { lowercase(letter) } else { letter };
     let lowered: String = match first {

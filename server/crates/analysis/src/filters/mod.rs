@@ -173,7 +173,8 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
             length => Filter::word(letters::Truncate(length)),
         },
         "length" => {
-            let (min, max) = (section.integer("min", 0)?, section.integer("max", i32::MAX)?);
+            let min = section.integer("min", 0)?;
+            let max = section.integer("max", i32::MAX)?;
             if min < 0 {
                 return Err(missing("minimum length must be greater than or equal to zero"));
             }
@@ -373,8 +374,9 @@ pub(crate) fn fingerprint(section: &Section<'_>) -> Result<Filter> {
 }
 
 fn min_hash(section: &Section<'_>) -> Result<Filter> {
-    let (hashes, buckets, set_size) =
-        (section.integer("hash_count", 1)?, section.integer("bucket_count", 512)?, section.integer("hash_set_size", 1)?);
+    let hashes = section.integer("hash_count", 1)?;
+    let buckets = section.integer("bucket_count", 512)?;
+    let set_size = section.integer("hash_set_size", 1)?;
     for (name, value) in [("hashCount", hashes), ("bucketCount", buckets), ("hashSetSize", set_size)] {
         if value < 1 {
             return Err(missing(format!("{name} must be greater than zero")));
@@ -393,7 +395,8 @@ fn min_hash(section: &Section<'_>) -> Result<Filter> {
 }
 
 fn grams(section: &Section<'_>, only_edges: bool) -> Result<Filter> {
-    let (min, max) = (section.integer("min_gram", 1)?, section.integer("max_gram", 2)?);
+    let min = section.integer("min_gram", 1)?;
+    let max = section.integer("max_gram", 2)?;
     let difference = max.saturating_sub(min);
     let limit = section.limits.ngram_diff_max;
     if !only_edges && usize::try_from(difference).is_ok_and(|difference| difference > limit) {
@@ -412,7 +415,8 @@ fn grams(section: &Section<'_>, only_edges: bool) -> Result<Filter> {
     };
     check_grams(min, max)?;
     let preserve_original = section.flag("preserve_original", false)?;
-    let (min, max) = (usize::try_from(min).unwrap_or(1), usize::try_from(max).unwrap_or(1));
+    let min = usize::try_from(min).unwrap_or(1);
+    let max = usize::try_from(max).unwrap_or(1);
     let filter = Filter::expand(grams::Grams { min, max, only_edges, preserve_original });
     if from_behind {
         return Ok(Filter::Both(vec![Filter::word(letters::Reverse), filter, Filter::word(letters::Reverse)]));
@@ -432,7 +436,8 @@ pub(crate) fn check_grams(min: i32, max: i32) -> Result<()> {
 }
 
 fn shingle(section: &Section<'_>) -> Result<Filter> {
-    let (min, max) = (section.integer("min_shingle_size", 2)?, section.integer("max_shingle_size", 2)?);
+    let min = section.integer("min_shingle_size", 2)?;
+    let max = section.integer("max_shingle_size", 2)?;
     let unigrams = section.flag("output_unigrams", true)?;
     let difference = max.saturating_sub(min).saturating_add(i32::from(unigrams));
     let limit = section.limits.shingle_diff_max;
@@ -452,7 +457,8 @@ fn shingle(section: &Section<'_>) -> Result<Filter> {
     if min > max {
         return Err(missing("Min shingle size must be <= max shingle size"));
     }
-    let (min, max) = (usize::try_from(min).unwrap_or(2), usize::try_from(max).unwrap_or(2));
+    let min = usize::try_from(min).unwrap_or(2);
+    let max = usize::try_from(max).unwrap_or(2);
     Ok(Filter::expand(shingles::Shingles {
         min,
         max,

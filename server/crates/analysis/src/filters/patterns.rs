@@ -20,7 +20,9 @@ impl WordFilter for PatternReplace {
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         let text = std::mem::take(&mut word.text);
-        let (mut out, mut at, mut copied) = (String::with_capacity(text.len()), 0, 0);
+        let mut out = String::with_capacity(text.len());
+        let mut at = 0;
+        let mut copied = 0;
         while let Some(groups) = self.regex.groups_at(&text, at) {
             let Some((start, end)) = groups.get(0) else { break };
             out.push_str(text.get(copied..start).unwrap_or_default());

@@ -89,7 +89,8 @@ mod tests {
 
     fn runs(beginnings: bool, words: &[(&str, usize)]) -> Vec<(String, usize)> {
         let filter = SearchAsYouTypeShingles { size: 2, beginnings };
-        let (mut expander, mut out) = (filter.start(), Queue::new());
+        let mut expander = filter.start();
+        let mut out = Queue::new();
         for &(text, increment) in words {
             expander.push(Word { text: text.to_owned(), increment, ..Word::default() }, &mut out);
         }

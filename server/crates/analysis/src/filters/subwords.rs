@@ -96,7 +96,8 @@ impl Types {
         if last & kind != 0 {
             return false;
         }
-        let (alpha, digit) = (Types::ALPHA, Types::DIGIT);
+        let alpha = Types::ALPHA;
+        let digit = Types::DIGIT;
         if !self.split_on_case_change && last & alpha != 0 && kind & alpha != 0 {
             return false;
         }

@@ -62,7 +62,8 @@ impl SynonymMap {
 
     /// Finds the longest input that these tokens start with. Returns its length in tokens, and its synonyms.
     pub(super) fn longest_match<'w>(&self, words: impl Iterator<Item = &'w str>) -> Option<(usize, &Synonyms)> {
-        let (mut node, mut best) = (self.nodes.first()?, None);
+        let mut node = self.nodes.first()?;
+        let mut best = None;
         for (number, word) in words.enumerate() {
             let Some(next) = node.next.get(word).and_then(|next| self.nodes.get(*next)) else { break };
             node = next;

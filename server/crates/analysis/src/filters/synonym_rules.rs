@@ -45,7 +45,8 @@ pub(super) fn read_solr(line: &str, expand: bool, words: &ReadWords<'_>, map: &m
 
 /// Splits at each unescaped separator.
 fn split(text: &str, separator: &str) -> Vec<String> {
-    let (mut parts, mut part) = (Vec::new(), String::new());
+    let mut parts = Vec::new();
+    let mut part = String::new();
     let mut rest = text;
     while let Some(letter) = rest.chars().next() {
         budget::tick();

@@ -211,7 +211,8 @@ impl GraphExpander<'_> {
             return;
         };
         let words: Vec<Word> = self.ahead.drain(..length).collect();
-        let (start, end) = (words.first().map_or(0, |word| word.start), words.last().map_or(0, |word| word.end));
+        let start = words.first().map_or(0, |word| word.start);
+        let end = words.last().map_or(0, |word| word.end);
         let mut paths: Vec<Vec<Word>> = synonyms
             .outputs
             .iter()
@@ -223,7 +224,8 @@ impl GraphExpander<'_> {
         }
         let from = self.next_node;
         let to = from + 1 + paths.iter().map(|path| path.len() - 1).sum::<usize>();
-        let (mut node, mut rest) = (from, Vec::new());
+        let mut node = from;
+        let mut rest = Vec::new();
         for path in paths {
             let count = path.len();
             let mut path = path.into_iter();

@@ -87,8 +87,11 @@ struct GraphExpander<'a> {
 impl GraphExpander<'_> {
     fn parts(&self, subwords: &mut Subwords<'_>, word: &Word) -> Vec<Part> {
         let settings = self.settings;
-        let (mut parts, mut position, mut last_count) = (Vec::new(), 0, 0);
-        let (mut joined, mut all) = (Joined::default(), Joined::default());
+        let mut parts = Vec::new();
+        let mut position = 0;
+        let mut last_count = 0;
+        let mut joined = Joined::default();
+        let mut all = Joined::default();
         let flush = |joined: &mut Joined, position: &mut usize, last_count: &mut usize, parts: &mut Vec<Part>| {
             if joined.count == 0 {
                 return;
@@ -115,7 +118,8 @@ impl GraphExpander<'_> {
             if joined.count > 0 && joined.kind & kind == 0 {
                 flush(&mut joined, &mut position, &mut last_count, &mut parts);
             }
-            let (unit_start, unit_end) = (subwords.unit(start), subwords.unit(end));
+            let unit_start = subwords.unit(start);
+            let unit_end = subwords.unit(end);
             if settings.joins(kind) {
                 joined.append(&text, kind, unit_start, unit_end, position);
             }
@@ -257,11 +261,14 @@ impl Expander for FlatExpander<'_> {
             out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word.clone() });
         }
         let mut ready = Vec::new();
-        let (mut joined, mut all, mut last_count) = (Joined::default(), Joined::default(), 0);
+        let mut joined = Joined::default();
+        let mut all = Joined::default();
+        let mut last_count = 0;
         if subwords.is_single_word() {
             if let Some((start, end)) = subwords.current() {
                 let is_plain = word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
-                let (unit_start, unit_end) = (subwords.unit(start), subwords.unit(end));
+                let unit_start = subwords.unit(start);
+                let unit_end = subwords.unit(end);
                 let mut part = self.part(&word, subwords.text(start, end), false, unit_start, unit_end);
                 if !is_plain && word.start + unit_start <= word.end {
                     part.start = word.start + unit_start;
@@ -278,7 +285,8 @@ impl Expander for FlatExpander<'_> {
                 self.has_output = false;
             }
             let text = subwords.text(start, end);
-            let (unit_start, unit_end) = (subwords.unit(start), subwords.unit(end));
+            let unit_start = subwords.unit(start);
+            let unit_end = subwords.unit(end);
             if settings.joins(kind) {
                 joined.append(&text, kind, unit_start, unit_end, 0);
             }

@@ -41,7 +41,9 @@ pub(super) fn stem(word: &mut String) {
 
 /// Returns the masked letters, and by how many a word counts as longer than these.
 fn masked(word: &str) -> (Vec<char>, usize) {
-    let (mut letters, mut saved, mut at): (Vec<char>, _, _) = (word.chars().collect(), 0, 0);
+    let mut letters: Vec<char> = word.chars().collect();
+    let mut saved = 0;
+    let mut at = 0;
     while at < letters.len() {
         letters[at] = match letters[at] {
             letter if at > 0 && letters[at - 1] == letter => DOUBLED,

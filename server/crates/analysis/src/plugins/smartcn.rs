@@ -112,7 +112,8 @@ fn neighbor(model: &WordModel, letter: Option<char>, edge: &str) -> Term {
 
 impl Stretches for Runs {
     fn fill(&mut self, text: &str, out: &mut Queue) -> bool {
-        let (start, rest) = (self.at, text.get(self.at..).unwrap_or_default());
+        let start = self.at;
+        let rest = text.get(self.at..).unwrap_or_default();
         let Some(class) = rest.chars().next().map(class_of) else { return false };
         let length_max = if matches!(class, Class::Punctuation | Class::Other) { 1 } else { RUN_LENGTH_MAX };
         let spans_spaces = class == Class::Han && matches!(self.dictionary, Chinese::Lucene(_));

@@ -102,7 +102,8 @@ impl WordModel {
 
     /// The negative logarithm of the probability that a word follows a term.
     fn cost(&self, (first, frequency): &Term, second: &str) -> f64 {
-        let (corpus, alone) = (f64::from(CORPUS_WORDS), 1.0 + f64::from(*frequency));
+        let corpus = f64::from(CORPUS_WORDS);
+        let alone = 1.0 + f64::from(*frequency);
         let together = f64::from(self.pairs.get(&pair_hash(first, second)).copied().unwrap_or(0));
         let least = 1.0 / corpus;
         -(SMOOTHING * alone / corpus + (1.0 - SMOOTHING) * ((1.0 - least) * together / alone + least)).ln()

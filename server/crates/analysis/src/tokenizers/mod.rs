@@ -92,7 +92,8 @@ const TOKEN_CHARS: &str = "symbol, private_use, paragraph_separator, start_punct
      punctuation, combining_spacing_mark, final_quote_punctuation, whitespace";
 
 fn grams(section: &Section<'_>, only_edges: bool) -> Result<grams::Grams> {
-    let (min, max) = (section.integer("min_gram", 1)?, section.integer("max_gram", 2)?);
+    let min = section.integer("min_gram", 1)?;
+    let max = section.integer("max_gram", 2)?;
     let difference = max.saturating_sub(min);
     let limit = section.limits.ngram_diff_max;
     if !only_edges && usize::try_from(difference).is_ok_and(|difference| difference > limit) {
@@ -102,7 +103,8 @@ fn grams(section: &Section<'_>, only_edges: bool) -> Result<grams::Grams> {
         )));
     }
     check_grams(min, max)?;
-    let (mut groups, mut characters) = (Vec::new(), Vec::new());
+    let mut groups = Vec::new();
+    let mut characters = Vec::new();
     for name in section.list("token_chars").unwrap_or_default() {
         groups.push(match name.to_lowercase().trim() {
             "letter" => Group::Letter,
@@ -122,7 +124,8 @@ fn grams(section: &Section<'_>, only_edges: bool) -> Result<grams::Grams> {
             }
         });
     }
-    let (min, max) = (usize::try_from(min).unwrap_or(1), usize::try_from(max).unwrap_or(1));
+    let min = usize::try_from(min).unwrap_or(1);
+    let max = usize::try_from(max).unwrap_or(1);
     Ok(grams::Grams { min, max, only_edges, groups, characters })
 }
 
@@ -147,7 +150,8 @@ fn path(section: &Section<'_>) -> Result<path::PathHierarchy> {
 }
 
 fn char_group(section: &Section<'_>) -> Result<Runs> {
-    let (mut groups, mut characters) = (Vec::new(), Vec::new());
+    let mut groups = Vec::new();
+    let mut characters = Vec::new();
     for entry in section.list("tokenize_on_chars").unwrap_or_default() {
         let mut letters = entry.chars();
         match (letters.next(), letters.next(), letters.next()) {

@@ -96,7 +96,8 @@ impl Cut for RunsCut<'_> {
         let Some(before) = rest.find(|letter| self.runs.sort.belongs(letter)) else { return false };
         let start = self.at + before;
         let rest = text.get(start..).unwrap_or_default();
-        let (mut end, mut units) = (text.len(), 0);
+        let mut end = text.len();
+        let mut units = 0;
         for (byte, letter) in rest.char_indices() {
             if units >= self.runs.length_max || !self.runs.sort.belongs(letter) {
                 end = start + byte;

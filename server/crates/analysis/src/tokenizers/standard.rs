@@ -180,7 +180,8 @@ static ASCII: [u8; 256] = {
 /// The fast path for a token of only ASCII letters and digits. Returns `None` if the full rules are needed.
 fn ascii_word(bytes: &[u8], at: usize) -> Option<(usize, TokenKind)> {
     let sort = |at: usize| bytes.get(at).and_then(|byte| ASCII.get(usize::from(*byte))).copied().unwrap_or(0);
-    let (mut seen, mut end) = (0, at);
+    let mut seen = 0;
+    let mut end = at;
     loop {
         let next = sort(end);
         if next & (LETTER | DIGIT | UNDERSCORE) == 0 {
@@ -338,9 +339,14 @@ fn match_emoji(text: &str, at: usize) -> Option<(usize, TokenKind)> {
 
 /// Matches a run of letters, digits and the characters that join them.
 fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
-    let (mut letters, mut digits, mut katakana, mut hangul, mut joiners) = (false, false, false, false, false);
+    let mut letters = false;
+    let mut digits = false;
+    let mut katakana = false;
+    let mut hangul = false;
+    let mut joiners = false;
     let mut previous = Class::Other;
-    let (mut position, mut end) = (at, None);
+    let mut position = at;
+    let mut end = None;
     while let Some((class, after)) = class_with_marks_at(text, position) {
         let goes_on = match class {
             Class::ALetter | Class::PictureLetter | Class::Hebrew | Class::Hangul => {
@@ -424,7 +430,8 @@ mod tests {
     use super::*;
 
     fn words(text: &str) -> Vec<(&str, &'static str)> {
-        let (mut at, mut found) = (0, Vec::new());
+        let mut at = 0;
+        let mut found = Vec::new();
         while let Some((start, end, kind)) = next_word(text, at, TOKEN_LENGTH_MAX) {
             found.push((&text[start..end], kind.name()));
             at = end;
@@ -458,7 +465,8 @@ mod tests {
 
     #[test]
     fn a_long_run_is_cut_into_tokens_of_the_greatest_length() {
-        let (letters, underscores) = ("a".repeat(TOKEN_LENGTH_MAX), "_".repeat(TOKEN_LENGTH_MAX - 1));
+        let letters = "a".repeat(TOKEN_LENGTH_MAX);
+        let underscores = "_".repeat(TOKEN_LENGTH_MAX - 1);
         let digits = "1".repeat(TOKEN_LENGTH_MAX);
         assert_eq!(words(&format!("{letters}{digits}a")), [(&*letters, "<ALPHANUM>"), (&*digits, "<NUM>"), ("a", "<ALPHANUM>")]);
         for more in [0, 1, 2, 300, 515, 5_000] {

@@ -49,7 +49,9 @@ static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
 
 /// Returns the ends of the dictionary words that `text` starts with, and the length of the longest prefix that it shares with any word.
 fn dictionary_matches(text: &str) -> (Vec<usize>, usize) {
-    let (mut words, mut ends, mut reached) = (WORDS.as_slice(), Vec::new(), 0);
+    let mut words = WORDS.as_slice();
+    let mut ends = Vec::new();
+    let mut reached = 0;
     for (at, letter) in text.char_indices() {
         let letter_of = |word: &str| word.get(at..).and_then(|rest| rest.chars().next());
         let from = words.partition_point(|word| letter_of(word) < Some(letter));
@@ -76,7 +78,8 @@ struct Step {
 fn ends_of_words(run: &str) -> Vec<usize> {
     let mut ways: HashMap<usize, Step> = HashMap::new();
     let mut open = vec![(0, Step { from: 0, is_end: false })];
-    let (mut farthest, mut best) = (0, 0);
+    let mut farthest = 0;
+    let mut best = 0;
     let mut last = loop {
         let Some((at, way)) = open.pop() else {
             // No segmentation continues, so the next letter is skipped.
@@ -177,7 +180,9 @@ mod tests {
     use proptest::prelude::{any, proptest};
 
     fn words(text: &str) -> Vec<String> {
-        let (mut cut, mut word, mut found) = (Thai.start(), Word::default(), Vec::new());
+        let mut cut = Thai.start();
+        let mut word = Word::default();
+        let mut found = Vec::new();
         while cut.next(text, &mut word) {
             assert_eq!(text.get(word.start..word.end), Some(word.text.as_str()));
             found.push(word.text.clone());

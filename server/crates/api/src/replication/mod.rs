@@ -2,6 +2,7 @@
 
 mod bulk;
 mod deleted;
+mod drills;
 mod followers;
 mod groups;
 mod leadership;
@@ -10,7 +11,6 @@ mod operations;
 mod promotion;
 mod promotions;
 mod readiness;
-mod drills;
 mod rule_stats;
 mod rules;
 mod sections;
@@ -18,6 +18,7 @@ mod status;
 
 pub use bulk::*;
 pub use deleted::*;
+pub use drills::*;
 pub use followers::*;
 pub use groups::*;
 pub use leadership::*;
@@ -26,7 +27,6 @@ pub use operations::*;
 pub use promotion::*;
 pub use promotions::*;
 pub use readiness::*;
-pub use drills::*;
 pub use rule_stats::*;
 pub use rules::*;
 pub use sections::*;

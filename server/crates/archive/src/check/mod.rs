@@ -78,8 +78,10 @@ pub async fn run(services: &CcrServices, indices: Vec<String>) -> Result<Report>
 
 #[tandem_common::boxed]
 async fn execute(services: &CcrServices, names: Vec<String>) -> Result<Report> {
-    let (began, state) = (clock::now(), services.cluster.state());
-    let (repository, is_sample) = (newest::config_of(&state)?.repository.clone(), names.is_empty());
+    let began = clock::now();
+    let state = services.cluster.state();
+    let repository = newest::config_of(&state)?.repository.clone();
+    let is_sample = names.is_empty();
     let wanted = select(&state, names)?;
     let former = state.archive.last_check.as_ref().map(|check| check.failed.clone()).unwrap_or_default();
     drop(state);
@@ -129,7 +131,8 @@ fn select(state: &ClusterState, names: Vec<String>) -> Result<BTreeSet<IndexUuid
 #[tandem_common::boxed]
 async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u64, Catalogue)> {
     let mut marks = newest::Marks::new(services)?;
-    let (began, mut earlier) = (services.cluster.state(), definitions(services).await?);
+    let began = services.cluster.state();
+    let mut earlier = definitions(services).await?;
     loop {
         let (store, id, catalogue) = marks.next().await?;
         let state = services.cluster.state();
@@ -139,7 +142,8 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
             continue;
         }
         let other_metadata = |uuid: &IndexUuid| {
-            let (stored, now) = (catalogue.indices.get(uuid)?, state.index_by_uuid(uuid)?);
+            let stored = catalogue.indices.get(uuid)?;
+            let now = state.index_by_uuid(uuid)?;
             let part = metadata::difference(stored, began.index_by_uuid(uuid)?, now)?;
             Some(format!("the newest restore point has other {part} of [{}] than the cluster", now.name))
         };
@@ -148,7 +152,8 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
             continue;
         }
         // The mark may be of a time before or after a change.
-        let (stored, now) = (stored_definitions(&state, &store, &catalogue)?, definitions(services).await?);
+        let stored = stored_definitions(&state, &store, &catalogue)?;
+        let now = definitions(services).await?;
         if stored != earlier && stored != now {
             marks.object("the newest restore point has different cluster metadata than the cluster".to_owned());
             earlier = now;
@@ -192,7 +197,8 @@ fn shards_of(catalogue: &Catalogue, wanted: &BTreeSet<IndexUuid>) -> Vec<(ShardK
 
 /// Returns the shards to compare: those that have `failed` before, and then the first of `shards`, or all of them. Pure.
 fn choose(failed: Vec<ShardKey>, shards: Vec<(ShardKey, u64)>, is_sample: bool) -> Vec<ShardKey> {
-    let (mut drawn, mut bytes) = (Vec::new(), 0u64);
+    let mut drawn = Vec::new();
+    let mut bytes = 0u64;
     for (key, size) in shards.into_iter().filter(|(key, _)| !failed.contains(key)) {
         if is_sample && (drawn.len() >= SAMPLE_SHARDS_MAX || bytes >= SAMPLE_BYTES_MAX) {
             break;

@@ -34,7 +34,8 @@ pub(super) fn config_of(state: &ClusterState) -> Result<&ArchiveConfig> {
 impl Marks {
     pub(super) fn new(services: &CcrServices) -> Result<Self> {
         let patience = 2 * config_of(&services.cluster.state())?.interval + DELAY_MAX;
-        let (deadline, age_max) = (clock::now() + patience, patience + Duration::from_millis(IDLE_MILLIS.unsigned_abs()));
+        let deadline = clock::now() + patience;
+        let age_max = patience + Duration::from_millis(IDLE_MILLIS.unsigned_abs());
         let objection = "the repository has no restore point of this cluster".to_owned();
         Ok(Self { services: services.clone(), deadline, age_max, seen: None, objection })
     }

@@ -20,7 +20,8 @@ const FAILURE_PAUSE: Duration = Duration::from_secs(60);
 pub(crate) fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("archive-checks", async move {
-        let (mut states, mut from) = (owned.cluster.watch(), None);
+        let mut states = owned.cluster.watch();
+        let mut from = None;
         while states.wait_for(|state| state.written_archive().is_some_and(|config| config.check_every.is_some())).await.is_ok() {
             // A check ends with an error when the archive is stopped or the lead is handed over. That is no failure.
             if is_due(&owned, &mut from).await

@@ -41,7 +41,9 @@ pub struct Compared {
 impl Compared {
     /// Describes how the two differ, if they do.
     pub fn difference(&self) -> Option<String> {
-        let (at, live, restored) = (self.checkpoint, self.live.documents, self.restored.documents);
+        let at = self.checkpoint;
+        let live = self.live.documents;
+        let restored = self.restored.documents;
         (self.live != self.restored)
             .then(|| format!("at operation [{at}] the [{restored}] documents of the archive are not the [{live}] of the shard"))
     }
@@ -78,7 +80,8 @@ async fn compare(services: &CcrServices, key: &ShardKey, folder: &ScratchFolder)
     let primary = services.primary_here(&key.0, key.1).await?;
     folder.require_space(primary.stats().store_bytes.saturating_mul(SPACE_FACTOR), "its check").await?;
     primary.refresh().await?;
-    let (searcher, history) = (primary.searcher(), primary.history().history);
+    let searcher = primary.searcher();
+    let history = primary.history().history;
     drop(primary);
     let checkpoint = searcher.checkpoint;
     // The mark comes first: while a large shard is read, it may get a base above the checkpoint.

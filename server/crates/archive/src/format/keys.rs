@@ -36,8 +36,10 @@ impl MarkId {
     /// Parses the key of a mark; `None` for any other.
     pub fn of_key(timeline: &str, key: &str) -> Option<Self> {
         let mut parts = key.rsplit('/').next()?.split('-');
-        let (number, at_millis) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-        let (tag, is_full) = (u32::from_str_radix(parts.next()?, 16).ok()?, key.starts_with(&full_marks(timeline)));
+        let number = parts.next()?.parse().ok()?;
+        let at_millis = parts.next()?.parse().ok()?;
+        let tag = u32::from_str_radix(parts.next()?, 16).ok()?;
+        let is_full = key.starts_with(&full_marks(timeline));
         Some(Self { number, at_millis, tag, is_full }).filter(|id| id.key(timeline) == key)
     }
 }

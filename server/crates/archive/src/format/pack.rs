@@ -92,7 +92,8 @@ impl PackWriter {
     /// Adds consecutive operations of a shard.
     pub fn add(&mut self, index: &IndexUuid, shard: u32, operations: &[LoggedOperation]) -> Result<()> {
         let (Some(first), Some(last)) = (operations.first(), operations.last()) else { return Ok(()) };
-        let (mut deletes, mut id_before) = (0, 0u64);
+        let mut deletes = 0;
+        let mut id_before = 0u64;
         for operation in operations {
             let source = match &operation.kind {
                 LoggedKind::Index { source } => Some(&source[..]),

@@ -24,7 +24,9 @@ fn operations() -> Vec<LoggedOperation> {
         fresh: true,
         kind: LoggedKind::Index { source: Bytes::from_static(br#"{"n":1}"#) },
     };
-    let (seq_no, op_term, kind) = (SeqNo(6), PrimaryTerm(3), LoggedKind::Delete);
+    let seq_no = SeqNo(6);
+    let op_term = PrimaryTerm(3);
+    let kind = LoggedKind::Delete;
     let deleted = LoggedOperation { seq_no, op_term, operation_id: 701, version: 2, fresh: false, kind, ..written.clone() };
     vec![written, deleted]
 }
@@ -44,15 +46,18 @@ fn decode(pack: &Pack, bytes: &[u8], key: Option<&Key>) -> Result<Vec<Vec<Logged
 
 #[test]
 fn the_sample_of_format_1_is_read() {
-    let (key, uuid) = (Key::parse(KEY).unwrap(), IndexUuid("u".into()));
+    let key = Key::parse(KEY).unwrap();
+    let uuid = IndexUuid("u".into());
     let timeline: Timeline = record::decode(&keys::timeline("t"), include_bytes!("sample/timeline.bin")).unwrap();
     assert_eq!((timeline.key_id, timeline.parent.unwrap().cause), (key.id(), Succession::Failover));
-    let (mark, mut catalogue): (Mark, _) = (record::decode(MARK_KEY, MARK).unwrap(), Catalogue::default());
+    let mark: Mark = record::decode(MARK_KEY, MARK).unwrap();
+    let mut catalogue = Catalogue::default();
     assert_eq!(MarkId::of_key("t", MARK_KEY), Some(mark.id));
     catalogue.apply(&mark);
     assert_eq!((catalogue.logs[&uuid][0].base.checkpoint(), catalogue.positions[&uuid].shards[0].seq_no), (Some(SeqNo(4)), SeqNo(6)));
     assert!(key.open::<Secrets>("t", &catalogue.secrets.unwrap()).unwrap().definitions.get(Kind::User, "kim").is_some());
-    let (pack, bytes) = (&mark.packs[0], include_bytes!("sample/pack.bin"));
+    let pack = &mark.packs[0];
+    let bytes = include_bytes!("sample/pack.bin");
     assert_eq!(decode(pack, bytes, None), Ok(vec![operations()]));
 }
 
@@ -109,7 +114,8 @@ fn small_shards_share_a_block_that_gives_their_operations_back_or_is_refused() {
 
 #[test]
 fn secrets_open_only_with_their_key_and_in_their_timeline() {
-    let (key, secrets) = (Key::random(), Secrets { administrator: Some("hash".into()), ..Secrets::default() });
+    let key = Key::random();
+    let secrets = Secrets { administrator: Some("hash".into()), ..Secrets::default() };
     let sealed = key.seal("t", &secrets).unwrap();
     assert!(Key::parse(&key.text().0).unwrap().open::<Secrets>("t", &sealed).unwrap() == secrets);
     assert!(Key::random().open::<Secrets>("t", &sealed).is_err() && key.open::<Secrets>("s", &sealed).is_err());

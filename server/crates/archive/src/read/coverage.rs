@@ -59,7 +59,8 @@ impl Coverage {
         at_millis: Option<i64>,
         patience: Patience,
     ) -> Result<Coverage> {
-        let (state, began) = (services.cluster.state(), clock::now());
+        let state = services.cluster.state();
+        let began = clock::now();
         let is_other = timeline.is_some() && timeline != own_timeline(&state);
         let is_future = at_millis.is_some_and(|millis| millis > clock::wall_millis().saturating_add(SKEW_MILLIS));
         let Some(config) = state.archive.config.as_ref().filter(|config| config.is_on && !is_other && !is_future) else {

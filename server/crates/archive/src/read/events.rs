@@ -28,9 +28,11 @@ type Stretch = (Option<MarkId>, Vec<Event>);
 /// the first mark of the next is a gap.
 #[tandem_common::boxed]
 pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_millis: i64) -> Result<Events> {
-    let (mut all, mut next) = (between(&newest.store, newest.extent, from_millis, to_millis).await?, newest.extent);
+    let mut all = between(&newest.store, newest.extent, from_millis, to_millis).await?;
+    let mut next = newest.extent;
     for period in earlier {
-        let (before, at_millis) = (period.extent.newest, next.oldest.at_millis);
+        let before = period.extent.newest;
+        let at_millis = next.oldest.at_millis;
         if at_millis < from_millis {
             break;
         }

@@ -35,7 +35,8 @@ pub(super) async fn parent_was_current(store: &TimelineStore, first: MarkId) -> 
 fn has_news(then: &Catalogue, now: &Catalogue) -> bool {
     let is_same = |uuid: &IndexUuid| {
         let [before, after] = [then, now].map(|catalogue| {
-            let (index, position) = (catalogue.indices.get(uuid)?, catalogue.positions.get(uuid)?);
+            let index = catalogue.indices.get(uuid)?;
+            let position = catalogue.positions.get(uuid)?;
             Some((&index.mapping, &index.aliases, &position.shards))
         });
         before == after

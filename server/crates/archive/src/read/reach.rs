@@ -131,7 +131,8 @@ impl Extent {
                     return Ok(previous);
                 }
                 (_, Some(gap)) if gap.from_millis < millis => {
-                    let (from, reason) = (iso_time(gap.from_millis), gap.reason);
+                    let from = iso_time(gap.from_millis);
+                    let reason = gap.reason;
                     return Err(refusal(format!("[{time}] cannot be reached: the archive has a gap from [{from}] to [{end}]: {reason}")));
                 }
                 (Some(previous), _) => return Ok(previous),
@@ -146,7 +147,9 @@ impl Extent {
     /// It has expired, or was never written.
     pub async fn mark_numbered(self, store: &TimelineStore, number: u64) -> Result<MarkId> {
         let found = store.numbered(number).await?.filter(|id| id.number >= self.oldest.number);
-        let (timeline, first, last) = (&store.timeline, self.oldest.number, self.newest.number);
+        let timeline = &store.timeline;
+        let first = self.oldest.number;
+        let last = self.newest.number;
         found.ok_or_else(|| {
             refusal(format!("timeline [{timeline}] has no restore point [{number}]; its restore points go from [{first}] to [{last}]"))
         })
@@ -167,8 +170,8 @@ mod tests {
             (300_000, 300, true, true),
             (300_000, 800, false, false),
         ] {
-            let (extent, millis) =
-                (Extent { oldest: mark, newest: mark, interval_millis, continued_millis: None, failover_millis: None }, seconds * 1_000);
+            let extent = Extent { oldest: mark, newest: mark, interval_millis, continued_millis: None, failover_millis: None };
+            let millis = seconds * 1_000;
             assert_eq!((extent.covers(millis), extent.is_live_at(millis)), (covers, is_live), "{interval_millis} {seconds}");
         }
     }

@@ -93,7 +93,8 @@ impl Line {
 
     /// Describes it for a message.
     pub fn summary(&self) -> String {
-        let (Timeline { id, cluster_name, .. }, live) = (&self.record, if self.is_live { ", live" } else { "" });
+        let Timeline { id, cluster_name, .. } = &self.record;
+        let live = if self.is_live { ", live" } else { "" };
         format!(
             "[{id}] of cluster [{cluster_name}] ({}{live})",
             self.extent.map_or_else(|| "without restore points".to_owned(), Extent::span)
@@ -120,7 +121,8 @@ impl Survey {
     /// Reads them.
     #[tandem_common::boxed]
     pub async fn of(repository: &Arc<Repository>) -> Result<Survey> {
-        let (stores, mut survey) = (TimelineStore::all(repository).await?, Survey::default());
+        let stores = TimelineStore::all(repository).await?;
+        let mut survey = Survey::default();
         let reads: Vec<_> = stores.iter().map(Line::read).collect();
         for read in join_in_batches(READS_MAX, reads).await {
             match read {
@@ -207,7 +209,8 @@ impl Survey {
 
     /// Returns the timeline with marks that `line` comes after, with those marks and the cause.
     fn parent<'a>(&'a self, line: &'a Line) -> Option<(&'a Line, Extent, Succession)> {
-        let (mut child, mut cause) = (line, Succession::Renewal);
+        let mut child = line;
+        let mut cause = Succession::Renewal;
         for _ in &self.lines {
             let link = child.record.parent.as_ref()?;
             if cause != Succession::Copy && link.cause != Succession::Renewal {
@@ -327,7 +330,9 @@ impl Survey {
         let mut found: Vec<&Line> = heads.into_iter().map(|head| at_millis.map_or(head, |millis| self.leader_at(head, millis))).collect();
         found.sort_by(|one, other| one.record.id.cmp(&other.record.id));
         found.dedup_by(|one, other| one.record.id == other.record.id);
-        if found.len() > 1 && let Some(millis) = at_millis {
+        if found.len() > 1
+            && let Some(millis) = at_millis
+        {
             found.retain(|line| line.extent.is_some_and(|extent| extent.covers(millis)));
         }
         let listed = || self.written().map(Line::summary).chain(self.problems.iter().cloned()).collect::<Vec<_>>().join("; ");

@@ -78,7 +78,8 @@ impl Selection<'_> {
         let catalogue = self.catalogue(self.mark).await?;
         let mut secrets = if self.request.without_key { Secrets::default() } else { self.secrets(&catalogue)? };
         self.disable_revoked_access(&mut secrets.definitions).await;
-        let (here, mut found) = (Definitions::of_cluster(self.state), Changes::default());
+        let here = Definitions::of_cluster(self.state);
+        let mut found = Changes::default();
         let archived = Definitions::clone(&catalogue.definitions).with_kinds_of(secrets.definitions);
         for Difference { kind, name, mismatch } in archived.differences(&here) {
             let action = match (Kind::named(&kind), mismatch) {
@@ -112,7 +113,8 @@ impl Selection<'_> {
     /// Plans the definitions that the request names.
     #[tandem_common::boxed]
     pub(super) async fn named_definitions(&mut self, renaming: &Renaming) -> Result<Changes> {
-        let (request, mut found) = (self.request, Changes::default());
+        let request = self.request;
+        let mut found = Changes::default();
         // In the order of their kinds, none needs a later one.
         let mut texts: BTreeMap<(Kind, String), Arc<str>> = BTreeMap::new();
         for wanted in &request.definitions {

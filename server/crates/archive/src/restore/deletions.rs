@@ -22,7 +22,8 @@ pub(super) fn has_deletion(events: &[Event], request: &RestoreRequest) -> bool {
 /// Refuses a request whose latest deletion may be in no mark yet. `period` is the newest timeline.
 #[tandem_common::boxed]
 pub(super) async fn require_archived(state: &ClusterState, request: &RestoreRequest, period: &Period, coverage: &Coverage) -> Result<()> {
-    let (newest, end) = (period.extent.newest, iso_time(period.until_millis));
+    let newest = period.extent.newest;
+    let end = iso_time(period.until_millis);
     let advice = format!("To go back to its end, give [at] as [{end}]; for earlier deletions, the time that their list shows");
     if period.is_own(state) && !matches!(coverage, Coverage::Until(_)) {
         let (_, catalogue) = period.store.open(newest).await?;

@@ -61,7 +61,9 @@ impl Selection<'_> {
     /// Plans the indices of the restore with this id.
     #[tandem_common::boxed]
     pub(super) async fn indices(&mut self, id: &str, renaming: &Renaming) -> Result<Indices> {
-        let (state, request, mut found) = (self.state, self.request, Indices::default());
+        let state = self.state;
+        let request = self.request;
+        let mut found = Indices::default();
         if request.indices.is_empty() && !request.is_whole() {
             return Ok(found);
         }
@@ -84,7 +86,8 @@ impl Selection<'_> {
                 Ok(restored) => found.restored.push(restored),
                 Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
                 Err(reason) => {
-                    let (name, others) = (selected.name, &self.others);
+                    let name = selected.name;
+                    let others = &self.others;
                     let whole = last_whole::time_advice(state, Arc::clone(&self.store.repository), request).await;
                     return Err(refusal(format!(
                         "[{name}] cannot be restored: {reason}{whole}. Choose another time, or set [partial]{others}"
@@ -101,8 +104,10 @@ impl Selection<'_> {
 
     /// Lets each alias go on writing where it does now.
     fn spare_write_indices(&mut self, restored: &mut [Restored]) {
-        let (state, request) = (self.state, self.request);
-        let (mut taken, mut holders) = (BTreeSet::new(), BTreeMap::<&String, Vec<Option<bool>>>::new());
+        let state = self.state;
+        let request = self.request;
+        let mut taken = BTreeSet::new();
+        let mut holders = BTreeMap::<&String, Vec<Option<bool>>>::new();
         for index in state.indices.values() {
             taken.extend(write_aliases::of(index));
             index.aliases.iter().for_each(|(alias, metadata)| holders.entry(alias).or_default().push(metadata.is_write_index));
@@ -156,7 +161,8 @@ impl Selection<'_> {
             None => Arc::clone(archived),
         };
         if Event::may_lack_writes(&self.events, uuid, asked) {
-            let (name, time) = (&archived.name, iso_time(asked.at_millis));
+            let name = &archived.name;
+            let time = iso_time(asked.at_millis);
             self.warnings.push(format!("[{name}] may lack writes after [{time}]: it was deleted before the archive had confirmed them"));
         }
         let mut mark = asked;
@@ -180,7 +186,8 @@ impl Selection<'_> {
             ignore_index_settings: request.ignore_index_settings.clone(),
             ..SnapshotRequest::default()
         };
-        let (mut settings, new_uuid) = (settings_of((*whole.settings).clone(), &changes, &|detail| refusal(detail))?, IndexUuid::random());
+        let mut settings = settings_of((*whole.settings).clone(), &changes, &|detail| refusal(detail))?;
+        let new_uuid = IndexUuid::random();
         settings.set(INDEX_UUID.key, new_uuid.as_str());
         let is_renamed = name != archived.name;
         if is_renamed || request.is_whole() {

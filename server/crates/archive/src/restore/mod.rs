@@ -137,7 +137,8 @@ pub async fn start(services: &CcrServices, context: &Context, request: &RestoreR
     authorize(services, context, request)?;
     let (plan, restore) = plan::make(services, context, request).await?;
     authorize_plan(services, context, &plan)?;
-    let (id, before) = (restore.id.clone(), services.cluster.state());
+    let id = restore.id.clone();
+    let before = services.cluster.state();
     let outcome = commit(services, context, SnapshotCommand::StartRestore(restore)).await;
     // A change that a standby has not confirmed is in effect all the same.
     let after = services.cluster.state();

@@ -121,9 +121,12 @@ async fn make_from(
     let estimate = tracing + duration(&state, &work, &first_wave);
 
     let Selection { extent, restorable_millis, mut warnings, .. } = selection;
-    let (copy, tried) = (ClusterState::clone(&state), restore.clone());
+    let copy = ClusterState::clone(&state);
+    let tried = restore.clone();
     warnings.extend(blocking::run(move || try_out(copy, &tried)).await?);
-    let (from_millis, to_millis, is_whole) = (extent.oldest.at_millis, extent.newest.at_millis, request.is_whole());
+    let from_millis = extent.oldest.at_millis;
+    let to_millis = extent.newest.at_millis;
+    let is_whole = request.is_whole();
     Ok((Plan { point, is_whole, from_millis, to_millis, restorable_millis, indices, definitions, left_out, estimate, warnings }, restore))
 }
 

@@ -85,7 +85,9 @@ impl Progress {
     }
 
     fn new(state: &ClusterState, restore: &ArchiveRestore) -> Progress {
-        let (mut failures, mut open, mut runs) = (Vec::new(), 0, state.snapshots.restores.contains_key(&restore.id));
+        let mut failures = Vec::new();
+        let mut open = 0;
+        let mut runs = state.snapshots.restores.contains_key(&restore.id);
         for (uuid, shards) in &restore.indices {
             let Some(index) = state.index_by_uuid(uuid) else {
                 open += shards;

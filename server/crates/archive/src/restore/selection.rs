@@ -51,9 +51,7 @@ impl<'a> Selection<'a> {
             At::Now | At::Latest | At::BeforeDeletion => None,
         };
         let own = if request.is_whole() { None } else { own_timeline(state) };
-        let (mut period, earlier) = survey
-            .open(Arc::clone(&repository), request.timeline.as_deref(), time, own)
-            .await?;
+        let (mut period, earlier) = survey.open(Arc::clone(&repository), request.timeline.as_deref(), time, own).await?;
         let mut warnings = request.warnings.clone();
         let mut events = Vec::new();
         let mut mark = match (request.mark, time) {
@@ -164,7 +162,8 @@ impl<'a> Selection<'a> {
 
     /// Returns the error for something that was not found at the time of the request.
     pub(super) fn not_found(&self, what: &str) -> tandem_common::Error {
-        let (timeline, others) = (&self.store.timeline, &self.others);
+        let timeline = &self.store.timeline;
+        let others = &self.others;
         refusal(match self.request.at {
             At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}{others}", self.extent.span()),
             _ if others.is_empty() => format!("the archive has no {what} at [{}]", iso_time(self.mark.at_millis)),
@@ -195,7 +194,8 @@ fn time_in(state: &ClusterState, period: &Period, coverage: &Coverage, millis: i
     match coverage {
         _ if millis <= coverage.end_of(state, period) => Ok(millis.min(period.until_millis)),
         Coverage::Behind(reason) => {
-            let (time, end) = (iso_time(millis), iso_time(period.until_millis));
+            let time = iso_time(millis);
+            let end = iso_time(period.until_millis);
             let advice = "Try again once its status has passed that time, or restore [latest]";
             Err(refusal(format!("[{time}] cannot be reached yet: the archive ends at [{end}]: {reason}. {advice}")))
         }

@@ -53,7 +53,8 @@ impl Bases {
             match running.job.ended() {
                 None => return true,
                 Some(Ok(base)) => {
-                    let (replaces, (since, since_millis)) = (running.replaces.clone(), running.since);
+                    let replaces = running.replaces.clone();
+                    let (since, since_millis) = running.since;
                     let log = ShardLog::new(replaces.history.clone(), Base::Stored(base), since, since_millis);
                     self.stored.insert(key.clone(), NewBase { replaces, log });
                     self.failed.remove(key);
@@ -90,7 +91,8 @@ impl Bases {
                 at_least: position.seq_no,
                 former: log.base.files().cloned(),
             };
-            let (owned, asked) = (services.clone(), node.clone());
+            let owned = services.clone();
+            let asked = node.clone();
             let job = Job::spawn(services, "archive-base-order", async move { call(&owned, &asked, StoreBase(order), BASE_LIMIT).await });
             self.running.insert(shard, Running { node: node.clone(), replaces: log.clone(), since: (next, view.at_millis), job });
         }
@@ -131,7 +133,8 @@ pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &
     let retention = view.state.archive.config.as_ref().map_or(Duration::MAX, |config| config.retention);
     let mut due = Vec::new();
     for (uuid, shard, log, position) in catalogue.shards().filter(|(_, _, log, _)| !log.is_provisional) {
-        let (operations, bytes) = (replayed(log, position), log.base.files().map_or(0, |base| base.bytes));
+        let operations = replayed(log, position);
+        let bytes = log.base.files().map_or(0, |base| base.bytes);
         let is_long = total > REPLAY_MAX && operations >= REPLAY_OF_SHARD_MIN.max(bytes / BYTES_PER_OPERATION);
         let age_max = Duration::from_millis((bytes >> 30).clamp(AGE_HOURS.0, AGE_HOURS.1) * HOUR_MILLIS as u64).min(retention);
         let is_old = view.at_millis.saturating_sub(log.since_millis) >= age_max.as_millis() as i64;

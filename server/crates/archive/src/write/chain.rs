@@ -112,7 +112,8 @@ impl Chain {
     /// Returns the next mark, with its catalogue.
     pub(super) fn next(&self, confirmed: &Confirmed, config: &ArchiveConfig, news: News) -> (Mark, Catalogue) {
         let News { mut catalogue, packs, mut events, obstacle, may_be_floor, tag } = news;
-        let (number, at_millis) = (number_after(self.newest), self.time_for(confirmed.view.at_millis));
+        let number = number_after(self.newest);
+        let at_millis = self.time_for(confirmed.view.at_millis);
         let since = |millis: i64| Duration::from_millis(u64::try_from(at_millis.saturating_sub(millis)).unwrap_or(0));
         let mut id = MarkId { number, at_millis, tag, is_full: false };
         let is_due =

@@ -63,7 +63,8 @@ pub(super) fn archived_or_deleted(state: &ClusterState) -> impl Iterator<Item = 
 /// Reads the checkpoints and holds nothing. That is enough to see that nothing has changed, and which nodes answer.
 #[tandem_common::boxed]
 pub(super) async fn survey(services: &CcrServices, catalogue: &Catalogue) -> View {
-    let (state, at_millis) = (services.cluster.state(), clock::wall_millis());
+    let state = services.cluster.state();
+    let at_millis = clock::wall_millis();
     let nodes = state.nodes.keys().cloned().collect();
     View { seen: look(services, catalogue, &nodes, None).await, state, at_millis }
 }
@@ -71,7 +72,8 @@ pub(super) async fn survey(services: &CcrServices, catalogue: &Catalogue) -> Vie
 /// The same, but only asks the nodes with a primary of these indices.
 #[tandem_common::boxed]
 pub(super) async fn survey_of(services: &CcrServices, catalogue: &Catalogue, indices: &BTreeSet<IndexUuid>) -> View {
-    let (state, at_millis) = (services.cluster.state(), clock::wall_millis());
+    let state = services.cluster.state();
+    let at_millis = clock::wall_millis();
     let mut by_node = primaries(&state, catalogue);
     by_node.retain(|_, shards| shards.iter().any(|((uuid, _), _)| indices.contains(uuid)));
     let nodes = by_node.into_keys().collect();
@@ -161,7 +163,8 @@ async fn ask_nodes(
 ) -> BTreeMap<ShardKey, (NodeId, Seen)> {
     let asked: Vec<_> =
         by_node.iter().map(|(node, shards)| call(services, node, Look { shards: shards.clone(), hold }, ASK_LIMIT)).collect();
-    let (answers, mut seen) = (join_all(asked).await, BTreeMap::new());
+    let answers = join_all(asked).await;
+    let mut seen = BTreeMap::new();
     for ((node, shards), answer) in by_node.into_iter().zip(answers) {
         let answered = shards.into_iter().zip(answer.unwrap_or_default());
         seen.extend(answered.filter_map(|((key, _), one)| Some((key, (node.clone(), one?)))));

@@ -154,7 +154,8 @@ impl<'a> Draft<'a> {
 
     /// Returns the catalogue with these packs and bases. Its definitions and floors are still the previous ones, and it has no events.
     pub(super) fn finish(mut self, packs: &[Pack], bases: &BTreeMap<ShardKey, NewBase>) -> Catalogue {
-        let (number, at_millis) = (self.number(), self.view.at_millis);
+        let number = self.number();
+        let at_millis = self.view.at_millis;
         for span in packs.iter().flat_map(Pack::spans) {
             let Some(shard) = self.shard_mut(&span.index, span.shard) else { continue };
             if span.first == shard.position.seq_no.next() {
@@ -172,7 +173,8 @@ impl<'a> Draft<'a> {
                 shard.log = base.log.clone();
             }
         }
-        let (state, before) = (&self.view.state, self.before);
+        let state = &self.view.state;
+        let before = self.before;
         let mut catalogue = Catalogue {
             streams: state.data_streams.iter().filter(|(name, _)| state.drill_over(name).is_none()).map(cloned).collect(),
             managed: state

@@ -135,7 +135,9 @@ pub(crate) fn index_deleted(index: &IndexMetadata) -> EventKind {
 
 /// Follows the deletes back from a time, until they pause. Returns the mark since which they most outnumber the writes, and their number.
 fn lead(steps: &[Step], mut from_millis: i64) -> (Option<MarkId>, u64) {
-    let (mut sum, mut surplus, mut found) = (Counts::default(), 0, (None, 0));
+    let mut sum = Counts::default();
+    let mut surplus = 0;
+    let mut found = (None, 0);
     for step in steps.iter().rev() {
         if from_millis - step.at_millis > SAME_EVENT_MILLIS {
             break;

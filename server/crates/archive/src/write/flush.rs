@@ -225,7 +225,8 @@ async fn note_secured(services: &CcrServices, last: &Ended, indices: &BTreeSet<I
     let catalogue = &last.catalogue;
     let view = consistent_point::survey_of(services, catalogue, indices).await;
     let next = Draft::new(catalogue, None, &view).finish(&[], &BTreeMap::new());
-    let (mut secured, mut has_all) = (Secured::new(), true);
+    let mut secured = Secured::new();
+    let mut has_all = true;
     for (uuid, position) in next.positions.iter().filter(|(uuid, _)| indices.contains(*uuid)) {
         let is_same = catalogue.positions.get(uuid) == Some(position) && catalogue.indices.get(uuid) == next.indices.get(uuid);
         if is_same && position.lacks.is_none() && !last.opening.contains(uuid) {
@@ -354,7 +355,9 @@ impl Rounds {
 fn first_lack(catalogue: &Catalogue, indices: Option<&BTreeSet<IndexUuid>>) -> Option<(String, bool)> {
     let wanted = catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid) && !catalogue.is_unreadable_deletion(uuid));
     let lacks = wanted.filter_map(|(uuid, position)| {
-        let (lack, index, logs) = (position.lacks.as_ref()?, catalogue.indices.get(uuid)?, catalogue.logs.get(uuid)?);
+        let lack = position.lacks.as_ref()?;
+        let index = catalogue.indices.get(uuid)?;
+        let logs = catalogue.logs.get(uuid)?;
         Some((format!("index [{}]: {}", index.name, lack.reason), logs.iter().any(|log| matches!(log.base, Base::Awaited(_)))))
     });
     lacks.reduce(|(first, awaits_base), (_, other)| (first, awaits_base || other))

@@ -71,10 +71,12 @@ pub(crate) fn start(services: &CcrServices) {
 }
 
 async fn run(services: CcrServices) {
-    let (mut writer, rounds) = (None, services.memory::<Rounds>());
+    let mut writer = None;
+    let rounds = services.memory::<Rounds>();
     let mut backlog = Backlog::default();
     loop {
-        let (began, state) = (clock::now(), services.cluster.state());
+        let began = clock::now();
+        let state = services.cluster.state();
         let Some(config) = state.written_archive().cloned() else { return };
         drop(state);
         rounds.begin();
@@ -86,7 +88,8 @@ async fn run(services: CcrServices) {
             log::warn!(repository = config.repository, %error, "the archive is interrupted");
         }
         let progress = Progress { error: error.clone(), ..writer.as_ref().map(Writer::progress).unwrap_or_default() };
-        let (is_behind, stores_bases) = (matches!(outcome, Ok(Outcome::Behind)), progress.bases_running > 0);
+        let is_behind = matches!(outcome, Ok(Outcome::Behind));
+        let stores_bases = progress.bases_running > 0;
         publish(&services, progress);
         let (catalogue, opening) = writer.as_ref().map(|writer| (writer.catalogue(), writer.opening.clone())).unwrap_or_default();
         let was_queued = matches!(outcome, Ok(Outcome::Queued));
@@ -161,7 +164,8 @@ struct Job<T>(Receiver<Result<T>>);
 
 impl<T: Send + 'static> Job<T> {
     fn spawn(services: &CcrServices, name: &'static str, work: impl Future<Output = Result<T>> + Send + 'static) -> Self {
-        let ((mut sender, receiver), work) = (oneshot::channel(), Box::pin(work));
+        let (mut sender, receiver) = oneshot::channel();
+        let work = Box::pin(work);
         services.tasks.spawn(name, async move {
             let outcome = tokio::select! {
                 () = sender.closed() => return,

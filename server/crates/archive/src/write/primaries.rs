@@ -36,7 +36,8 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
     if let Err(error) = services.indices.commit_early_writes(keys, SYNC_LIMIT).await {
         log::debug!(%error, "a shard has acknowledged writes that the archive cannot read yet");
     }
-    let (state, mut holds) = (services.cluster.state(), Vec::new());
+    let state = services.cluster.state();
+    let mut holds = Vec::new();
     let see = |(key, archived): &(ShardKey, ShardPosition)| {
         let (shard, primary_term) = services.indices.active_primary(key).ok()?;
         let held = hold.map(|_| shard.hold_checkpoint()).transpose().ok()?;
@@ -108,7 +109,9 @@ pub(super) fn release(services: &CcrServices, id: u64) -> bool {
 pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Result<Packed> {
     let PackOrder { place, key, bytes_max, wanted } = order;
     let store = store_at(&services, &place).await?;
-    let (mut writer, mut problem, mut is_full) = (PackWriter::new(encryption_key(&services, &place)?), None, false);
+    let mut writer = PackWriter::new(encryption_key(&services, &place)?);
+    let mut problem = None;
+    let mut is_full = false;
     for one in &wanted {
         let mut next = one.first;
         while next <= one.last && !is_full {
@@ -185,7 +188,8 @@ pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Resul
     }
     let deleted_documents = deleted_documents(&services.cluster.state(), &searcher, commit.checkpoint);
     drop(searcher);
-    let (commit, progress) = (Arc::new(commit), Progress::default());
+    let commit = Arc::new(commit);
+    let progress = Progress::default();
     let record = store.repository.store_commit(&order.folder, &commit, former.as_ref(), cipher.as_ref(), &progress).await?;
     let bytes = record.files.iter().map(|file| file.length).sum();
     let base = StoredBase { record: format!("{}record", order.folder), checkpoint: record.checkpoint, bytes, deleted_documents };

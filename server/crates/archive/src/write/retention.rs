@@ -71,7 +71,9 @@ impl Expiry {
             self.problem = outcome.err().map(|error| format!("what has expired was not removed: {error}"));
         }
         self.running = due.filter(|due| self.done.as_ref() != Some(due)).map(|due| {
-            let (store, cluster, begun) = (store.clone(), services.cluster.clone(), due.clone());
+            let store = store.clone();
+            let cluster = services.cluster.clone();
+            let begun = due.clone();
             let removal = async move {
                 let grace = grace_period(retention);
                 clock::sleep(if matches!(due, Due::Below(_)) { grace } else { grace.min(ANCESTORS_PAUSE_MAX) }).await;
@@ -98,7 +100,8 @@ impl Expiry {
 /// Returns the floor for the mark `id`, and brings the candidates up to date. Only a full mark with every index is one, so the last
 /// state that could be restored as a whole never expires. Pure.
 pub(super) fn raise_floor(catalogue: &mut Catalogue, id: MarkId, floor: Option<MarkId>, config: &ArchiveConfig) -> Option<MarkId> {
-    let (spacing, expired) = (config.retention / FLOORS_MAX, newest_expired(&catalogue.floors, id, config.retention));
+    let spacing = config.retention / FLOORS_MAX;
+    let expired = newest_expired(&catalogue.floors, id, config.retention);
     let floor = if id.at_millis >= config.kept_until_millis { floor.max(expired) } else { floor };
     catalogue.floors.retain(|mark| Some(*mark) >= floor);
     if id.is_full && catalogue.is_whole() && catalogue.floors.last().is_none_or(|last| between(*last, id) >= spacing) {
@@ -111,7 +114,8 @@ pub(super) fn raise_floor(catalogue: &mut Catalogue, id: MarkId, floor: Option<M
 fn newest_expired(candidates: &[MarkId], now: MarkId, retention: Duration) -> Option<MarkId> {
     // No step counts for more than a usual one, so neither a clock that jumps ahead nor a long pause uses up the retention.
     let step_max = retention / FLOORS_MAX + (retention / 2).min(FULL_INTERVAL);
-    let (mut age, mut later) = (Duration::ZERO, now);
+    let mut age = Duration::ZERO;
+    let mut later = now;
     candidates.iter().copied().rfind(|mark| {
         age += between(*mark, later).min(step_max);
         later = *mark;
@@ -126,7 +130,8 @@ fn between(earlier: MarkId, later: MarkId) -> Duration {
 /// Puts the candidates of an earlier timeline before the others, and returns the newest of all that is as old as `age`. What an old leader
 /// has written beside its successor adds no age. Pure.
 fn reach_back(candidates: &mut Vec<MarkId>, mut earlier: Vec<MarkId>, age: Duration) -> Option<MarkId> {
-    let (first, now) = (*candidates.first()?, *candidates.last()?);
+    let first = *candidates.first()?;
+    let now = *candidates.last()?;
     earlier.retain(|mark| mark.at_millis < first.at_millis);
     earlier.append(candidates);
     *candidates = earlier;
@@ -187,7 +192,8 @@ async fn expire_ancestors(store: &TimelineStore, mut candidates: Vec<MarkId>, ag
 
 /// Returns the timelines whose place this one has taken, newest first.
 pub(crate) async fn ancestors_of(store: &TimelineStore) -> Result<Vec<TimelineStore>> {
-    let (mut ancestors, mut parent) = (Vec::new(), store.describe().await?.parent);
+    let mut ancestors = Vec::new();
+    let mut parent = store.describe().await?.parent;
     while let Some(link) = parent.take().filter(|link| link.cause != Succession::Copy && ancestors.len() < ANCESTORS_MAX) {
         let ancestor = TimelineStore { timeline: link.timeline, ..store.clone() };
         parent = match ancestor.describe().await {

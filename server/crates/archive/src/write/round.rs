@@ -282,7 +282,10 @@ impl Writer {
             let order = PackOrder { place: self.place.clone(), key, bytes_max, wanted: wanted.clone() };
             asked.push(call(&self.services, node, WritePack(order), PACK_LIMIT));
         }
-        let (mut packs, mut outcome, mut problem, mut failed_nodes) = (Vec::new(), Outcome::Current, None, BTreeSet::new());
+        let mut packs = Vec::new();
+        let mut outcome = Outcome::Current;
+        let mut problem = None;
+        let mut failed_nodes = BTreeSet::new();
         let answers = join_all(asked).await;
         for (node, answer) in wanted.keys().zip(answers) {
             match answer {
@@ -305,7 +308,8 @@ impl Writer {
     /// Does what follows from the newest mark. Nothing here fails the round.
     #[tandem_common::boxed]
     async fn tend(&mut self, view: &View) {
-        let (catalogue, state) = (&*self.chain.catalogue, &view.state);
+        let catalogue = &*self.chain.catalogue;
+        let state = &view.state;
         self.bases.reconcile(&self.services, &self.place, (catalogue, number_after(self.chain.newest)), view);
         if let Some(config) = state.written_archive() {
             let due = Due::of(self.chain.floor, catalogue, &self.record, config);
@@ -379,7 +383,8 @@ fn closed_and_lacking(state: &ClusterState, catalogue: &Catalogue) -> BTreeSet<I
 /// Whether a closed index has all its primaries, and one of them has not yet told where it ends.
 fn is_opening(view: &View, index: &IndexMetadata) -> bool {
     let has_told = |shard: u32| {
-        let (seen, metadata) = (view.seen.get(&(index.uuid.clone(), shard)), index.shards.get(shard as usize));
+        let seen = view.seen.get(&(index.uuid.clone(), shard));
+        let metadata = index.shards.get(shard as usize);
         seen.zip(metadata).is_some_and(|((_, seen), metadata)| seen.is_settled && seen.primary_term == metadata.primary_term)
     };
     let has_primaries = (0..index.number_of_shards()).all(|shard| view.state.primary_node(&index.uuid, shard).is_some());

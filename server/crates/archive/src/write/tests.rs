@@ -77,7 +77,8 @@ fn key() -> ShardKey {
 
 /// A primary that continues the archive, and whose translog is not whole.
 fn at(seq_no: i64) -> Seen {
-    let (checkpoint, history) = (ShardPosition { seq_no: SeqNo(seq_no), op_term: TERM }, HistoryId("h".into()));
+    let checkpoint = ShardPosition { seq_no: SeqNo(seq_no), op_term: TERM };
+    let history = HistoryId("h".into());
     Seen {
         checkpoint,
         primary_term: TERM,

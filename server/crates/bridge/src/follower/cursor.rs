@@ -84,7 +84,8 @@ impl Cursor {
 
     /// Returns the numbers to ask for in a page of `size` hits.
     pub(super) fn unseen(&self, max_seq_no: i64, size: usize) -> Vec<Range> {
-        let (mut ranges, mut next) = (Vec::new(), self.sealed + 1);
+        let mut ranges = Vec::new();
+        let mut next = self.sealed + 1;
         for &seen in &self.seen {
             if seen > next {
                 if ranges.len() + 1 == self.limits.ranges_max {

@@ -139,7 +139,8 @@ pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: 
         return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
     }
     roles::drop_foreign_aliases(services, entry.roles.as_ref(), name, &mut leader);
-    let (state, context) = (services.cluster.state(), Context::background(ACTION));
+    let state = services.cluster.state();
+    let context = Context::background(ACTION);
     let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| super::not_here(name))?;
     let refused = |error: Error| match error.class() == ErrorClass::Invalid || matches!(error, Error::ResourceNotFound { .. }) {
         true => cannot_follow(format!("a change of the leader index cannot be followed: {error}")),

@@ -36,7 +36,8 @@ mod tests {
 
     #[tokio::test]
     async fn callers_share_a_request_that_begins_after_they_have_arrived() {
-        let (fresh, requests) = (Fresh::<u32>::default(), Cell::new(0));
+        let fresh = Fresh::<u32>::default();
+        let requests = Cell::new(0);
         let request = || async {
             requests.set(requests.get() + 1);
             clock::sleep(Duration::from_millis(1)).await;

@@ -228,12 +228,14 @@ impl Leader for LeaderShard {
     }
 
     async fn primary(&self) -> Result<Primary> {
-        let (index, number) = (&self.index, self.number);
+        let index = &self.index;
+        let number = self.number;
         let parts = format!("{VERSIONS},metadata.indices.*.primary_terms,routing_table");
         let target = format!("/_cluster/state/metadata,routing_table/{}?filter_path={parts}", encode(index));
         let gather = *self.gather.lock();
         let state = self.shared.state.get(gather, self.connection.fetch(&target)).await?;
-        let (metadata, key) = (&state["metadata"]["indices"][index], number.to_string());
+        let metadata = &state["metadata"]["indices"][index];
+        let key = number.to_string();
         let mut copies = state["routing_table"]["indices"][index]["shards"][&key].as_array().into_iter().flatten();
         let node = copies.find(|copy| poller::is_active_primary(copy)).and_then(|copy| copy["node"].as_str());
         let Some((node, term)) = node.zip(metadata["primary_terms"][&key].as_u64()) else {
@@ -247,7 +249,8 @@ impl Leader for LeaderShard {
 
     async fn refresh(&self, node: &str) -> Result<()> {
         // Unlike `_refresh`, this needs only the right to read.
-        let (index, preference) = (encode(&self.index), encode(&format!("_only_nodes:{node}")));
+        let index = encode(&self.index);
+        let preference = encode(&format!("_only_nodes:{node}"));
         let target = format!("/{index}/_doc/0?routing={}&preference={preference}&refresh=true&realtime=false&_source=false", self.routing);
         let reply = self.connection.send(Method::GET, &target, Body::None).await?;
         let is_absent = reply.status == 404 && serde_json::from_slice::<Value>(&reply.body).is_ok_and(|body| body["found"] == false);
@@ -277,7 +280,8 @@ impl Leader for LeaderShard {
         let mut body = json!({"size": 0, "track_total_hits": true, "aggs": {"h": {"histogram": histogram, "aggs": sum}}});
         if !self.has_doc_counts.load(Ordering::Relaxed) {
             let response = self.search(node, ranges, body.clone()).await?;
-            let (buckets, total) = (response.buckets("/doc_count"), exact_total(&response.hits.total));
+            let buckets = response.buckets("/doc_count");
+            let total = exact_total(&response.hits.total);
             if buckets.as_ref().is_none_or(|buckets| Some(buckets.values().map(|tally| tally.count).sum()) == total) {
                 return Ok(response.answer(buckets));
             }

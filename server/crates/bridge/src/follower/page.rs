@@ -101,7 +101,8 @@ impl Pager {
             return Ok(());
         }
         let count = expected.div_ceil(PROBED_ONE_IN);
-        let (mut places, each) = (probed(start, width, self.size.now, count), expected / count);
+        let mut places = probed(start, width, self.size.now, count);
+        let each = expected / count;
         if count > SCOUTED_ONE_IN {
             let few: Vec<Range> = places.iter().skip(SCOUTED_ONE_IN - 1).step_by(SCOUTED_ONE_IN).cloned().collect();
             let found = self.fetch(leader, node, &few, few.len()).await?;
@@ -211,7 +212,9 @@ mod tests {
     fn answers_in_rounds(rounds: &[&[(usize, usize)]], gap: Duration) -> Vec<usize> {
         let hit = |(seq_no, source): (i64, Bytes)| Hit { seq_no, id: seq_no.to_string(), routing: None, version: 1, source };
         let mut shard = Shard { hits: Vec::new(), answers: RefCell::default() };
-        let (mut cursor, mut pager, mut taken) = (Cursor::resume(BTreeSet::new(), LIMITS), Pager::new(LIMITS), 0);
+        let mut cursor = Cursor::resume(BTreeSet::new(), LIMITS);
+        let mut pager = Pager::new(LIMITS);
+        let mut taken = 0;
         for (number, runs) in rounds.iter().enumerate() {
             let sources = runs.iter().flat_map(|&(count, bytes)| std::iter::repeat_n(Bytes::from(vec![0; bytes]), count));
             shard.hits.extend((shard.hits.len() as i64..).zip(sources).map(hit));
@@ -232,7 +235,9 @@ mod tests {
 
     #[test]
     fn a_backlog_is_probed_after_a_first_copy_a_burst_or_an_outage() {
-        let (copy, small, large): (&[_], &[_], &[_]) = (&[(3_000, 100)], &[(500, 100)], &[(600, 400_000)]);
+        let copy: &[_] = &[(3_000, 100)];
+        let small: &[_] = &[(500, 100)];
+        let large: &[_] = &[(600, 400_000)];
         for (rounds, seconds) in [(&[copy, large][..], 0), (&[copy, &[(1, 100)], small, large], 0), (&[copy, small, small, large], 6)] {
             let largest = answers_in_rounds(rounds, Duration::from_secs(seconds)).into_iter().max().unwrap();
             assert!(largest <= 2 * PAGE_BYTES, "{largest} bytes in {rounds:?}");

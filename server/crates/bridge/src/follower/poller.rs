@@ -117,7 +117,8 @@ impl Poller {
             }
             clock::sleep((tick.began + connection.poll_interval()).saturating_duration_since(clock::now())).await;
         }
-        let (number, began) = (last.as_ref().map_or(1, |tick| tick.number + 1), clock::now());
+        let number = last.as_ref().map_or(1, |tick| tick.number + 1);
+        let began = clock::now();
         let lists = lists(&followed(services, connection.alias()));
         let stats = poll(connection, &lists).await;
         let wants_versions = stats.is_ok() && number.is_multiple_of(POLLS_PER_METADATA);
@@ -128,7 +129,8 @@ impl Poller {
 
 /// The leader indices of the running followers that have a primary on this node.
 fn followed(services: &CcrServices, alias: &str) -> BTreeSet<String> {
-    let (state, here) = (services.cluster.state(), &services.cluster.local_node().id);
+    let state = services.cluster.state();
+    let here = &services.cluster.local_node().id;
     let running = state.replications.values().filter(|entry| entry.leader_alias == alias && entry.is_running());
     let is_here = |uuid: &IndexUuid| {
         let mut copies = state.routing.get(uuid).into_iter().flat_map(|routing| routing.shards.iter().flatten());
@@ -183,7 +185,8 @@ mod tests {
         });
         let mut stats = Stats::default();
         stats.add(&json!({"indices": {"i": {"uuid": "u", "shards": shards}}}));
-        let (same, other) = (IndexUuid("u".into()), IndexUuid("v".into()));
+        let same = IndexUuid("u".into());
+        let other = IndexUuid("v".into());
         assert_eq!(stats.shard("i", &same, 0).unwrap().node, "c");
         assert_eq!(stats.shard("i", &same, 1), Err(no_primary("i", 1)));
         assert_eq!(stats.shard("j", &same, 0), Err(no_primary("j", 0)));

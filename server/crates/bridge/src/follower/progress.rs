@@ -127,7 +127,8 @@ impl Position {
 
     /// Makes the task catch up, and waits for that or for its next error. Returns `false` after `limit`.
     pub(super) async fn drain(&self, limit: Duration) -> bool {
-        let (mut number, mut drained) = (0, self.drained.subscribe());
+        let mut number = 0;
+        let mut drained = self.drained.subscribe();
         self.drains.send_modify(|last| {
             *last += 1;
             number = *last;
@@ -200,10 +201,13 @@ pub(super) async fn of_local_shard(services: &CcrServices, index: &str, number: 
         position.drain(limit).await;
     }
     let (shard, ..) = services.indices.active(&key).ok_or_else(|| super::not_here(index))?;
-    let (stats, searcher) = (shard.stats(), shard.searcher());
+    let stats = shard.stats();
+    let searcher = shard.searcher();
     let ignored = blocking::run(move || searcher.ignored_counts()).await?;
     let contact = services.follow_progress(&key).unwrap_or_default();
-    let (error, answered_millis, known) = (contact.failure(), contact.get().answered_millis, position.get());
+    let error = contact.failure();
+    let answered_millis = contact.get().answered_millis;
+    let known = position.get();
     // A leader that cannot be asked may have been written to all that time.
     let silent_since = error.as_ref().map(|_| answered_millis.unwrap_or(known.began_millis));
     let silence = silent_since.map_or(0, |since| u64::try_from(clock::wall_millis() - since).unwrap_or(0));
@@ -253,7 +257,8 @@ pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit
     tandem_following::api::entry_of(&state, index)?;
     let mapping = Arc::clone(&state.index(index)?.mapping);
     for shard in shards.iter_mut().filter(|shard| shard.is_drained) {
-        let (theirs, ours) = (shard.total_documents, shard.copied_documents);
+        let theirs = shard.total_documents;
+        let ours = shard.copied_documents;
         if lacks_documents(&mapping, (theirs, ours), 0) {
             (shard.is_drained, shard.lacks_documents) = (false, true);
             shard.failure = Some(format!("[docs.count] is [{theirs}] there and [{ours}] here"));

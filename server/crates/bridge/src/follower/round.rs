@@ -266,7 +266,8 @@ impl Rounds {
     }
 
     async fn sweep(&mut self, (leader, store): (&impl Leader, &impl Store), primary: &Primary) -> Result<Duration> {
-        let (sealed, mut took) = (self.cursor.sealed(), Duration::ZERO);
+        let sealed = self.cursor.sealed();
+        let mut took = Duration::ZERO;
         let found = self.find_missing((leader, store), searched(primary), &mut took).await?;
         // A copy that has just become the primary may show any older state.
         self.check_primary(leader, primary).await?;
@@ -296,7 +297,8 @@ impl Rounds {
         if sealed < 0 {
             return Ok(Ok(Missing::default()));
         }
-        let (mut lacking, buckets_max) = (std::mem::take(&mut self.lacked) as u64, self.cursor.limits().buckets_max);
+        let mut lacking = std::mem::take(&mut self.lacked) as u64;
+        let buckets_max = self.cursor.limits().buckets_max;
         if lacking <= (buckets_max / BUCKETS_PER_EXPECTED) as u64 {
             let ours = count(store, 0..=sealed).await?;
             let theirs = leader.count(node, 0..=sealed).await?;

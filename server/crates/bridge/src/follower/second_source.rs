@@ -42,7 +42,8 @@ pub(super) fn lacks_documents(mapping: &Mapping, (theirs, ours): (u64, u64), ope
 /// Compares a searcher with the leader's copy on `node`. Both show every operation up to `checkpoint`.
 #[tandem_common::boxed]
 pub(super) async fn difference(local: &LocalShard, node: &str, searcher: ShardSearcher, checkpoint: i64) -> Result<Option<Difference>> {
-    let (leader, mapping) = (&local.leader, local.shard.mapping());
+    let leader = &local.leader;
+    let mapping = local.shard.mapping();
     let poll = leader.poll().await?;
     let counts = (poll.documents, searcher.searcher.num_docs());
     // The figures of one answer are not of one instant, so the operations are counted again.
@@ -55,7 +56,8 @@ pub(super) async fn difference(local: &LocalShard, node: &str, searcher: ShardSe
     let sampled = searcher.clone();
     let ids = blocking::run(move || sample(&sampled, checkpoint)).await?;
     for id in ids {
-        let (searcher, wanted) = (searcher.clone(), id.clone());
+        let searcher = searcher.clone();
+        let wanted = id.clone();
         let Some(ours) = blocking::run(move || searcher.get(&wanted)).await? else { continue };
         let Some(theirs) = fetch(leader, node, &id, ours.routing.as_deref()).await? else { continue };
         if theirs.seq_no <= checkpoint && (theirs.version != ours.version || differ(theirs.source.get().as_bytes(), &ours.source)) {
@@ -67,7 +69,8 @@ pub(super) async fn difference(local: &LocalShard, node: &str, searcher: ShardSe
 
 /// Returns the ids of some documents, each as likely as any other. Blocking.
 fn sample(searcher: &ShardSearcher, checkpoint: i64) -> Result<Vec<String>> {
-    let (mut chosen, mut seen) = (Vec::new(), 0);
+    let mut chosen = Vec::new();
+    let mut seen = 0;
     searcher.visit_origins(&(0..=checkpoint), &mut |origin| {
         seen += 1;
         if chosen.len() < SAMPLES {
@@ -86,7 +89,8 @@ async fn fetch(leader: &LeaderShard, node: &str, id: &str, routing: Option<&str>
         return Ok(None);
     }
     let type_name = if leader.connection.version().await?.has_types() { "_all" } else { "_doc" };
-    let (index, preference) = (encode(&leader.index), encode(&format!("_only_nodes:{node}")));
+    let index = encode(&leader.index);
+    let preference = encode(&format!("_only_nodes:{node}"));
     let routing = routing.map(|routing| format!("&routing={}", encode(routing))).unwrap_or_default();
     let target = format!("/{index}/{type_name}/{}?realtime=false&preference={preference}{routing}", encode(id));
     let reply = leader.connection.send(Method::GET, &target, Body::None).await?;
@@ -111,7 +115,8 @@ mod tests {
 
     #[test]
     fn only_a_surplus_that_nothing_explains_counts() {
-        let (flat, nested) = (json!({}), json!({"properties": {"parts": {"type": "nested"}}}));
+        let flat = json!({});
+        let nested = json!({"properties": {"parts": {"type": "nested"}}});
         let filtered = json!({"_source": {"excludes": ["parts"]}, "properties": {"parts": {"type": "nested"}}});
         for (mapping, counts, operations, expected) in [
             (&flat, (20, 10), 0, true),

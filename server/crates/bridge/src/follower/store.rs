@@ -80,7 +80,8 @@ impl LocalShard {
     pub(super) async fn last_origins(&self) -> Result<BTreeSet<i64>> {
         let searcher = self.searcher().await?;
         blocking::run(move || {
-            let (mut top, mut origins) = (-1, BTreeSet::new());
+            let mut top = -1;
+            let mut origins = BTreeSet::new();
             searcher.visit_origins(&(0..=i64::MAX), &mut |origin| top = origin.seq_no.max(top))?;
             searcher.visit_origins(&(top - LIMITS.window..=top), &mut |origin| _ = origins.insert(origin.seq_no))?;
             Ok(origins)
@@ -106,7 +107,8 @@ impl LocalShard {
         let blocks = state.global_blocks().into_iter().chain(state.write_blocks(index)).filter(|block| block.id != REPLICATION_BLOCK);
         resolve::refuse_blocked(&self.name, blocks.collect())?;
         self.shard.set_mapping(Arc::clone(&index.mapping));
-        let (began, count) = (clock::now(), operations.len());
+        let began = clock::now();
+        let count = operations.len();
         // Only the task of this shard appends, and there is one at a time.
         for (seq_no, operation) in (self.shard.max_seq_no().0 + 1..).zip(&mut operations) {
             (operation.seq_no, operation.mapping_version) = (SeqNo(seq_no), index.mapping.version);
@@ -136,7 +138,8 @@ fn hull(ranges: &[Range]) -> Option<Range> {
 impl Store for LocalShard {
     async fn histogram(&self, ranges: &[Range], interval: i64) -> Result<Buckets> {
         let Some(hull) = hull(ranges) else { return Ok(Buckets::new()) };
-        let (searcher, ranges) = (self.searcher().await?, ranges.to_vec());
+        let searcher = self.searcher().await?;
+        let ranges = ranges.to_vec();
         blocking::run(move || {
             let mut buckets = Buckets::new();
             searcher.visit_origins(&hull, &mut |origin| {
@@ -156,7 +159,8 @@ impl Store for LocalShard {
             return Ok(());
         }
         self.progress.count_read(hits.len());
-        let (state, number) = (self.services.cluster.state(), self.shard.shard_id().shard);
+        let state = self.services.cluster.state();
+        let number = self.shard.shard_id().shard;
         let index = state.index_by_uuid(&self.entry.follower_uuid).ok_or_else(|| super::not_here(&self.name))?;
         if let Some(hit) = hits.iter().find(|hit| shard_of(index, &hit.id, hit.routing.as_deref()) != number) {
             return Err(cannot_follow(format!(
@@ -180,8 +184,11 @@ impl Store for LocalShard {
 
     async fn delete(&self, missing: &Missing) -> Result<()> {
         let Some(hull) = hull(&missing.ranges) else { return Ok(()) };
-        let (searcher, ranges, term) = (self.searcher().await?, missing.ranges.clone(), self.term);
-        let (scanned, except) = (searcher.clone(), Arc::new(missing.except.clone()));
+        let searcher = self.searcher().await?;
+        let ranges = missing.ranges.clone();
+        let term = self.term;
+        let scanned = searcher.clone();
+        let except = Arc::new(missing.except.clone());
         let origins = blocking::run(move || {
             let mut origins = Vec::new();
             scanned.visit_origins(&hull, &mut |origin| {
@@ -192,7 +199,9 @@ impl Store for LocalShard {
             Ok(origins)
         });
         for some in origins.await?.chunks(DELETES_MAX) {
-            let (searcher, some, except) = (searcher.clone(), some.to_vec(), Arc::clone(&except));
+            let searcher = searcher.clone();
+            let some = some.to_vec();
+            let except = Arc::clone(&except);
             let deletes = blocking::run(move || {
                 let mut deletes = Vec::with_capacity(some.len());
                 for origin in some {

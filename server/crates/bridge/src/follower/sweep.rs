@@ -48,7 +48,8 @@ impl Sweep {
     /// # Errors
     /// A range in which the leader has a document that the follower lacks.
     pub(super) fn compare(&mut self, ours: &Buckets, theirs: &Buckets) -> Result<(), Range> {
-        let (interval, sealed) = (self.interval, self.sealed);
+        let interval = self.interval;
+        let sealed = self.sealed;
         let bucket = |key: i64| key..=key.saturating_add(interval - 1).min(sealed);
         if let Some(key) = theirs.keys().find(|key| !ours.contains_key(key)) {
             return Err(bucket(*key));

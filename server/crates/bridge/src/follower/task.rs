@@ -110,14 +110,17 @@ struct CopyTask {
 
 impl CopyTask {
     async fn begin(local: LocalShard) -> Result<Self> {
-        let (memory, number) = (local.services.memory::<Memory>(), local.shard.shard_id().shard);
-        let (position, poller) = (memory.position(&(local.entry.follower_uuid.clone(), number)), memory.poller(&local.entry.leader_alias));
+        let memory = local.services.memory::<Memory>();
+        let number = local.shard.shard_id().shard;
+        let position = memory.position(&(local.entry.follower_uuid.clone(), number));
+        let poller = memory.poller(&local.entry.leader_alias);
         // The task of an earlier epoch may not have been dropped yet.
         let _writer = Arc::clone(&position.writer).lock_owned().await;
         let history = local.entry.rest.as_ref().and_then(|rest| rest.histories.get(number as usize)).cloned().unwrap_or_default();
         let rounds = Rounds::new(history, Cursor::resume(local.last_origins().await?, LIMITS));
         position.publish(&rounds);
-        let (drains, now) = (position.drains.subscribe(), clock::now());
+        let drains = position.drains.subscribe();
+        let now = clock::now();
         Ok(Self {
             local,
             position,
@@ -145,7 +148,8 @@ impl CopyTask {
         if self.has_more {
             return self.round(None, Occasion::Sequel).await;
         }
-        let (local, leader) = (&self.local, &self.local.leader);
+        let local = &self.local;
+        let leader = &self.local.leader;
         let tick = tokio::select! {
             tick = self.poller.next(&local.services, &leader.connection, self.tick) => tick,
             _ = self.drains.changed() => return Ok(false),

@@ -76,7 +76,9 @@ async fn first_difference(
     searcher: ShardSearcher,
     checkpoint: i64,
 ) -> Result<Option<Difference>> {
-    let (mut cursor, mut pager, mut refusals) = (Cursor::resume(BTreeSet::new(), LIMITS), Pager::new(LIMITS), 0);
+    let mut cursor = Cursor::resume(BTreeSet::new(), LIMITS);
+    let mut pager = Pager::new(LIMITS);
+    let mut refusals = 0;
     cursor.note_refresh(checkpoint);
     while cursor.sealed() < checkpoint {
         let sealed = cursor.sealed();

@@ -57,7 +57,9 @@ pub(super) async fn open_here(work: &mut Work<'_>) -> Result<bool> {
 /// Undoes [`open_here`].
 #[tandem_common::boxed]
 pub(super) async fn close_here(work: &mut Work<'_>) -> Result<()> {
-    let (state, mut open, mut to_unblock) = (work.services.cluster.state(), Vec::new(), Vec::new());
+    let state = work.services.cluster.state();
+    let mut open = Vec::new();
+    let mut to_unblock = Vec::new();
     for (name, had_block) in &work.migration.ledger.reopened {
         let Some(index) = state.indices.get(name) else { continue };
         if index.state == IndexState::Open {
@@ -81,7 +83,9 @@ pub(super) async fn close_counterparts(work: &mut Work<'_>) -> Result<()> {
     if work.migration.ledger.reopened.is_empty() {
         return Ok(());
     }
-    let (old, mut updates, mut open) = (survey::take(work).await?, Vec::new(), BTreeSet::new());
+    let old = survey::take(work).await?;
+    let mut updates = Vec::new();
+    let mut open = BTreeSet::new();
     for name in work.migration.ledger.reopened.keys() {
         if let Some(there) = counterpart(&old, work.migration, name).filter(|there| !there.is_closed()) {
             updates.push(blocked(work.migration, name, there));

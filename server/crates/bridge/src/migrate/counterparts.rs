@@ -22,7 +22,8 @@ use tandem_state::{IndexMetadata, IndexState};
 /// A lasting error says what a person has to do before the index can go back.
 #[tandem_common::boxed]
 pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) -> Result<bool> {
-    let (name, services) = (&index.name, work.services);
+    let name = &index.name;
+    let services = work.services;
     if index.state != IndexState::Open {
         return Err(failed("it is closed here, so its last writes cannot be pushed; open it".to_owned()));
     }
@@ -94,7 +95,8 @@ async fn require_alike(work: &Work<'_>, there: &OldIndex, index: &IndexMetadata)
     if there.target.stream.is_some() {
         return Ok(());
     }
-    let (ours, theirs) = (index_settings::shared(index), &there.target.settings);
+    let ours = index_settings::shared(index);
+    let theirs = &there.target.settings;
     let has_same_analysis =
         theirs.as_object().into_iter().flatten().all(|(key, value)| !analysis::is_setting(key) || ours.get(key) == Some(value));
     // An attempt that was cut short has left it blocked, and may have given it an earlier mapping.
@@ -185,7 +187,9 @@ fn without_fence(index: &IndexMetadata, mut found: Map<String, Value>) -> Map<St
 
 /// Notes an index that has got a push.
 fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
-    let (state, migration, name) = (work.services.cluster.state(), &mut *work.migration, &index.name);
+    let state = work.services.cluster.state();
+    let migration = &mut *work.migration;
+    let name = &index.name;
     let Some(push) = state.pushes.get(&index.uuid) else { return };
     // The push may have found the fence of an earlier one, or the block of a rollback, in place of the former settings.
     let is_known = migration.has(index);

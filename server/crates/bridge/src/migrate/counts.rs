@@ -35,7 +35,8 @@ pub(super) type Groups = BTreeMap<String, Group>;
 
 /// Returns what is pushed, and open in both clusters.
 pub(super) fn groups(work: &Work<'_>, old: &Survey) -> Groups {
-    let (state, mut groups) = (work.services.cluster.state(), Groups::new());
+    let state = work.services.cluster.state();
+    let mut groups = Groups::new();
     for index in present(&state, work.migration) {
         // A push that has not begun has no write to send, and its target may refuse a refresh.
         let Some(found) = state.pushes.get(&index.uuid).filter(|found| !push::has_not_begun(found)) else { continue };
@@ -78,7 +79,9 @@ pub(super) async fn differences(work: &Work<'_>, groups: &Groups) -> Result<Vec<
 
 #[tandem_common::boxed]
 async fn compare(work: &Work<'_>, name: &str, group: &Group, all: Option<&BTreeMap<String, u64>>) -> Result<Option<String>> {
-    let (state, mut ours, mut theirs) = (work.services.cluster.state(), 0_u64, 0_u64);
+    let state = work.services.cluster.state();
+    let mut ours = 0_u64;
+    let mut theirs = 0_u64;
     for index in &group.names {
         let counts: Vec<u64> = ask_primaries(work.services, &work.context, state.index(index)?, CountDocuments).await?;
         ours += counts.iter().sum::<u64>();
@@ -99,7 +102,8 @@ async fn compare(work: &Work<'_>, name: &str, group: &Group, all: Option<&BTreeM
 async fn count_all(connection: &Connection, names: &BTreeSet<String>) -> Result<Option<BTreeMap<String, u64>>> {
     let terms = Value::from_iter([("field", Value::from("_index")), ("size", Value::from(names.len()))]);
     let body = ["terms", "indices", "aggs"].into_iter().fold(terms, |inner, key| Value::from_iter([(key, inner)]));
-    let (mut counts, mut is_refused) = (BTreeMap::new(), false);
+    let mut counts = BTreeMap::new();
+    let mut is_refused = false;
     for list in lists(names) {
         if connection.json(Method::POST, &format!("/{list}/_refresh"), None).await?["_shards"]["failed"] != 0 {
             return Err(incomplete(&list));
@@ -121,7 +125,8 @@ async fn count_all(connection: &Connection, names: &BTreeSet<String>) -> Result<
 /// Searches a list of encoded names for no hits. Every shard has to answer.
 #[tandem_common::boxed]
 async fn search(connection: &Connection, list: &str, body: Option<&Value>) -> Result<Value> {
-    let (method, mut found) = (if body.is_some() { Method::POST } else { Method::GET }, Ok(Value::Null));
+    let method = if body.is_some() { Method::POST } else { Method::GET };
+    let mut found = Ok(Value::Null);
     for parameters in PARAMETERS {
         found = connection.json(method.clone(), &format!("/{list}/_search?size=0&track_total_hits=true{parameters}"), body).await;
         if !found.as_ref().is_err_and(|error| error.class() == ErrorClass::Invalid) {

@@ -17,7 +17,8 @@ use tandem_state::migration::{FENCE_RECORD, MigratedIndex};
 
 /// Ends the creations that are done or in vain. What the latter have left counts as an index that was deleted here.
 pub(super) fn settle(work: &mut Work<'_>, old: &Survey) {
-    let (state, migration) = (work.services.cluster.state(), &mut *work.migration);
+    let state = work.services.cluster.state();
+    let migration = &mut *work.migration;
     for (name, uuid) in std::mem::take(&mut migration.ledger.creating) {
         if let Some(index) = state.indices.get(&name).filter(|index| index.uuid == uuid) {
             if !migration.has(index) {

@@ -91,7 +91,8 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     if let Some(detail) = held {
         return Ok(Attempt::Waiting(detail));
     }
-    let (mut old_uuids, mut left_behind) = (BTreeMap::new(), BTreeMap::new());
+    let mut old_uuids = BTreeMap::new();
+    let mut left_behind = BTreeMap::new();
     for (name, there) in &old {
         if work.migration.indices.contains_key(name) {
             let noted = note(work, name, there).await?;
@@ -273,7 +274,8 @@ fn note_pushed_settings(work: &mut Work<'_>) {
 /// Lifts the blocks of a cut-over that has failed.
 #[tandem_common::boxed]
 pub(super) async fn unblock(work: &Work<'_>) -> Result<Attempt> {
-    let (state, mut pushed) = (work.services.cluster.state(), work.names());
+    let state = work.services.cluster.state();
+    let mut pushed = work.names();
     pushed.retain(|name| state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| found.is_back));
     for_each(pushed, |name| async move { push::remove(work.services, &work.context, &name).await }).await?;
     let old = survey::take(work).await?;
@@ -284,12 +286,16 @@ pub(super) async fn unblock(work: &Work<'_>) -> Result<Attempt> {
 /// Opens the indices for writes, with their write aliases and their policies.
 #[tandem_common::boxed]
 pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
-    let (services, context, migration) = (work.services, &work.context, &*work.migration);
+    let services = work.services;
+    let context = &work.context;
+    let migration = &*work.migration;
     let mut following = work.names();
     following.retain(|name| inventory::is_followed(&services.cluster.state(), work.connection.alias(), name));
     for_each(following, |name| async move { api::open(services, context, &name, Some(Cause::Cutover.into())).await }).await?;
     let state = services.cluster.state();
-    let (mut write_indices, mut blocked, mut commands) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let mut write_indices = BTreeMap::new();
+    let mut blocked = Vec::new();
+    let mut commands = Vec::new();
     // Before the policies, whose templates take only the indices that are younger than they are.
     let aged = migration.indices.values().filter_map(|noted| noted.uuid.clone().zip(noted.age.clone()));
     let ages: BTreeMap<_, _> = aged.collect();
@@ -297,7 +303,9 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
         commands.push(LifecycleCommand::Backdate(ages));
     }
     for (id, definition) in &migration.policies {
-        let (id, definition, user) = (id.clone(), definition.clone(), migration.user.clone());
+        let id = id.clone();
+        let definition = definition.clone();
+        let user = migration.user.clone();
         commands.push(LifecycleCommand::PutPolicy { id, definition, user, expected: Expected::Anything });
     }
     for (name, noted) in &migration.indices {
@@ -332,11 +340,14 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
 /// A block refuses a delete at once, and the fence only after its timeout. So it stays until a write shows that the clients have turned.
 #[tandem_common::boxed]
 pub(super) async fn start_push(work: &mut Work<'_>, waited: Duration) -> Result<Attempt> {
-    let (services, context, state) = (work.services, &work.context.clone(), work.services.cluster.state());
+    let services = work.services;
+    let context = &work.context.clone();
+    let state = work.services.cluster.state();
     let push_of = |name: &String| state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid));
     let mut waiting = work.names();
     waiting.retain(|name| push_of(name).is_some_and(|found| push::has_not_begun(found)));
-    let (count, is_late) = (waiting.len(), waited >= BLOCK_LIMIT);
+    let count = waiting.len();
+    let is_late = waited >= BLOCK_LIMIT;
     let due = for_each(waiting, |name| async move {
         let is_due = is_late || push::status(services, context, &name).await?.1.iter().any(|shard| shard.pending > 0);
         Ok(is_due.then_some(name))

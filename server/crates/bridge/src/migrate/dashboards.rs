@@ -13,14 +13,16 @@ pub(super) const PREFIX: &str = ".kibana";
 /// objects here already, because the alias `.kibana` would get two indices. The objects of Kibana suit Dashboards only as of 7.10.
 #[tandem_common::boxed]
 pub(super) async fn patterns(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<Vec<String>> {
-    let (version, state) = (connection.version().await?, services.cluster.state());
+    let version = connection.version().await?;
+    let state = services.cluster.state();
     let is_suitable = version.product == Product::OpenSearch || (version.major, version.minor) == (7, 10);
     let is_wanted = patterns.iter().any(|one| one == "*") && !patterns.iter().any(|one| one.starts_with(PREFIX));
     let is_taken = state.indices.keys().any(|name| name.starts_with(PREFIX) && !inventory::is_ours(&state, connection.alias(), name));
     if !is_suitable || !is_wanted || is_taken {
         return Ok(Vec::new());
     }
-    let (mut added, mut has_accepted) = (vec![format!("{PREFIX}*")], false);
+    let mut added = vec![format!("{PREFIX}*")];
+    let mut has_accepted = false;
     let narrowed: Vec<String> = patterns.iter().filter(|one| one.starts_with('-')).chain(&added).cloned().collect();
     for (name, listed) in inventory::list(services, connection, &narrowed).await? {
         match inventory::judge(services, connection, false, &listed).await?.refusal() {

@@ -88,7 +88,8 @@ pub(super) fn names_of(items: &[Item]) -> Names {
 /// new definitions, so they are taken with it.
 #[tandem_common::boxed]
 pub(super) async fn take_when_due(work: &mut Work<'_>, old: &Survey, step: Step) -> Result<Vec<String>> {
-    let (services, alias) = (work.services, work.connection.alias().to_owned());
+    let services = work.services;
+    let alias = work.connection.alias().to_owned();
     let selection = (work.migration.definitions.clone(), work.migration.skips_refused, work.migration.ledger.skipped.clone());
     let indices: Vec<(String, Vec<String>)> =
         old.values().map(|there| (there.target.uuid.clone(), there.aliases.keys().cloned().collect())).collect();
@@ -106,18 +107,22 @@ pub(super) async fn take_when_due(work: &mut Work<'_>, old: &Survey, step: Step)
 /// they are to be skipped.
 #[tandem_common::boxed]
 pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<String>> {
-    let (version, listing) = (work.connection.version().await?, list(&work.connection, &work.migration.definitions).await?);
+    let version = work.connection.version().await?;
+    let listing = list(&work.connection, &work.migration.definitions).await?;
     let is_wanted = |_: &str, name: &str| selects(&work.migration.definitions, name);
     let mut items = definitions::judge_found(work.services, version, listing.found.clone(), is_wanted, no_policy);
     let state = work.services.cluster.state();
     waves::keep_own_definitions(&state, work.migration, &mut items);
-    let (here, mut gone) = (Definitions::of_cluster(&state), gone(&listing, &work.migration.ledger.copied));
+    let here = Definitions::of_cluster(&state);
+    let mut gone = gone(&listing, &work.migration.ledger.copied);
     gone.retain(|(kind, name)| can_delete(&here, *kind, name));
     let changed: Vec<&Item> = items.iter().filter(|item| item.verdict != Verdict::Refused && !is_stored(&here, item)).collect();
     step.definitions = definition_commands::of(&work.context, &state.templates, &gone, &changed);
     work.submit(step).await?;
     // What the step has passed over is tried alone, which tells the reason.
-    let (services, context, migration) = (work.services, &work.context, &mut *work.migration);
+    let services = work.services;
+    let context = &work.context;
+    let migration = &mut *work.migration;
     delete_gone(services, context, &listing, &mut migration.ledger.copied).await;
     let mut problems: Vec<String> = listing.refused.iter().chain(&items).filter_map(|item| item.unskipped_refusal(migration)).collect();
     let here = Definitions::of_cluster(&services.cluster.state());
@@ -159,7 +164,8 @@ pub(super) async fn make_room(services: &CcrServices, context: &Context, alias: 
 /// Deletes the `copied` definitions that the old cluster no longer has. Returns why some stay.
 #[tandem_common::boxed]
 async fn delete_gone(services: &CcrServices, context: &Context, listing: &Listing, copied: &mut Names) -> Vec<String> {
-    let (here, mut problems) = (Definitions::of_cluster(&services.cluster.state()), Vec::new());
+    let here = Definitions::of_cluster(&services.cluster.state());
+    let mut problems = Vec::new();
     for (kind, name) in gone(listing, copied) {
         let deleted = if can_delete(&here, kind, &name) { delete(services, context, kind, name.clone()).await } else { Ok(()) };
         match deleted {
@@ -264,7 +270,10 @@ impl Change {
 
 /// Returns the changes in an order in which the old cluster can take them. Pure.
 fn changes(state: &ClusterState, migration: &Migration) -> Vec<Change> {
-    let (mut first, mut stored, mut last, none) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());
+    let mut first = Vec::new();
+    let mut stored = Vec::new();
+    let mut last = Vec::new();
+    let none = BTreeMap::new();
     for (kind, path) in KINDS {
         let own = own(state, migration, kind);
         let sent = migration.ledger.digests.as_ref().and_then(|digests| digests.get(kind.name())).unwrap_or(&none);
@@ -294,7 +303,8 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     if work.migration.ledger.digests.is_none() {
         note_sent(&state, work.migration);
     }
-    let (changes, mut refused) = (changes(&state, work.migration), BTreeMap::new());
+    let changes = changes(&state, work.migration);
+    let mut refused = BTreeMap::new();
     let before = work.migration.ledger.clone();
     let mut is_news = false;
     for change in &changes {

@@ -86,7 +86,9 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
 
 /// Returns the definitions of some kinds, and a refusal for each kind that the connection's user may not list.
 pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> bool) -> Result<(Vec<Found>, Vec<Item>)> {
-    let (version, mut found, mut refused) = (connection.version().await?, Vec::new(), Vec::new());
+    let version = connection.version().await?;
+    let mut found = Vec::new();
+    let mut refused = Vec::new();
     for (kind, target) in KINDS {
         if !is_asked(kind) {
             continue;
@@ -237,7 +239,9 @@ pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut P
 /// Stores an item, if it is a definition. A policy runs as `user`.
 #[tandem_common::boxed]
 pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item, user: Option<User>) -> Result<()> {
-    let (name, body, text) = (&item.name, &item.body, item.body.to_string());
+    let name = &item.name;
+    let body = &item.body;
+    let text = item.body.to_string();
     match Kind::named(item.kind) {
         Some(Kind::ComponentTemplate) => {
             templates::put_component(services, context, name, text.as_bytes(), false).await?;

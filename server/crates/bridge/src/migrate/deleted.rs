@@ -40,7 +40,8 @@ async fn settings_versions(connection: &Connection, names: &BTreeSet<String>) ->
 /// Notes the versions of the settings, when the old cluster has got its own back. An index whose version cannot be read counts as touched.
 #[tandem_common::boxed]
 pub(super) async fn note_versions(work: &mut Work<'_>) {
-    let (connection, closed) = (&work.connection, &mut work.migration.ledger.closed);
+    let connection = &work.connection;
+    let closed = &mut work.migration.ledger.closed;
     let names: BTreeSet<String> =
         closed.iter().filter(|(name, noted)| !is_clone(name) && split(noted).1.is_none()).map(|(name, _)| name.clone()).collect();
     let versions = settings_versions(connection, &names).await.unwrap_or_default();

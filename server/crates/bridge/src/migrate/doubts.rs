@@ -59,7 +59,8 @@ fn is_quiet(before: &ShardPush, after: &ShardPush) -> bool {
 /// Returns why old indices may have writes that this cluster lacks. A push whose target is known to have some is paused instead.
 #[tandem_common::boxed]
 pub(super) async fn find(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
-    let (state, ledger) = (work.services.cluster.state(), &work.migration.ledger);
+    let state = work.services.cluster.state();
+    let ledger = &work.migration.ledger;
     let indices = present(&state, work.migration);
     let pairs: Vec<(&IndexMetadata, &OldIndex)> =
         indices.iter().filter_map(|index| Some((&**index, counterpart(old, work.migration, &index.name)?))).collect();
@@ -115,7 +116,8 @@ async fn progress(work: &Work<'_>, names: Vec<String>) -> Result<Progress> {
 /// Waits until the operations of the old indices are counted. `targets` has their names by those here. Returns the indices that are left.
 #[tandem_common::boxed]
 async fn watch(work: &Work<'_>, mut targets: BTreeMap<String, String>) -> Result<Vec<String>> {
-    let (time, mut watches) = (Drain::within(DRAIN_LIMIT), BTreeMap::<String, Vec<Watch>>::new());
+    let time = Drain::within(DRAIN_LIMIT);
+    let mut watches = BTreeMap::<String, Vec<Watch>>::new();
     loop {
         let (names, names_there): (Vec<String>, BTreeSet<String>) = targets.clone().into_iter().unzip();
         let before = progress(work, names.clone()).await?;
@@ -161,7 +163,8 @@ async fn count_quiet(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
     let backing: BTreeSet<String> =
         groups.values().filter(|group| group.is_stream).flat_map(|group| group.targets.iter().cloned()).collect();
     let marks = only_blocked::marks(&work.connection, &backing).await?;
-    let (state, mut live) = (work.services.cluster.state(), BTreeMap::new());
+    let state = work.services.cluster.state();
+    let mut live = BTreeMap::new();
     let backing_here: Vec<String> = groups.values().filter(|group| group.is_stream).flat_map(|group| group.names.iter().cloned()).collect();
     for name in backing_here {
         let documents: Vec<u64> = ask_primaries(work.services, &work.context, state.index(&name)?, CountDocuments).await?;
@@ -198,7 +201,8 @@ fn foreign_operations(
     // Release 0.10 has left no marks to count from.
     let Some(at_cutover) = &work.migration.ledger.cutover_marks else { return Some(0) };
     let operations = |mark: &WriteMark| mark.max_seq_nos.iter().map(|(_, max_seq_no)| max_seq_no + 1).sum::<i64>();
-    let (state, mut count) = (work.services.cluster.state(), 0_i64);
+    let state = work.services.cluster.state();
+    let mut count = 0_i64;
     for target in &stream.targets {
         let now = marks.get(target)?;
         count += operations(now) - at_cutover.values().find(|then| then.uuid == now.uuid).map_or(0, operations);

@@ -31,7 +31,9 @@ struct Verified(Mutex<BTreeMap<IndexUuid, i64>>);
 #[tandem_common::boxed]
 pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     let attempted = catch_up_and_verify(work).await;
-    let (failing, alias, began) = (&work.services.memory::<Failing>().0, work.connection.alias(), work.migration.since_millis);
+    let failing = &work.services.memory::<Failing>().0;
+    let alias = work.connection.alias();
+    let began = work.migration.since_millis;
     let earlier = failing.lock().remove(alias);
     let error = match attempted {
         Err(error) if !is_refusal(&error) => error,
@@ -77,7 +79,8 @@ async fn catch_up_and_verify(work: &mut Work<'_>) -> Result<Attempt> {
 /// Returns `false` if this cut-over has verified the index before.
 #[tandem_common::boxed]
 async fn verify_once(work: &Work<'_>, name: &str) -> Result<bool> {
-    let (verified, began) = (&work.services.memory::<Verified>().0, work.migration.since_millis);
+    let verified = &work.services.memory::<Verified>().0;
+    let began = work.migration.since_millis;
     let uuid = work.services.cluster.state().index(name)?.uuid.clone();
     let is_verified = verified.lock().get(&uuid) == Some(&began);
     if is_verified {

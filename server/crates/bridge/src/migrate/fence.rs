@@ -99,7 +99,8 @@ pub(super) async fn keep_down(work: &Work<'_>, old: &Survey) -> Vec<String> {
 
 #[tandem_common::boxed]
 async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Result<Vec<String>> {
-    let (connection, migration) = (&work.connection, &*work.migration);
+    let connection = &work.connection;
+    let migration = &*work.migration;
     // A person marks the record before the names are freed, so in this order they are not fenced again.
     let settings = fenced_names::read_settings(work).await;
     let stored = read(work, migration.started_millis).await?;
@@ -202,7 +203,9 @@ fn note_indices(record: &mut FenceRecord, old: &Survey, migration: &Migration, s
 /// Gives the old cluster back all that the fence and the blocks have replaced, and deletes the record.
 #[tandem_common::boxed]
 pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
-    let (connection, migration, record) = (&work.connection, &*work.migration, read_if_allowed(work, work.migration.started_millis).await?);
+    let connection = &work.connection;
+    let migration = &*work.migration;
+    let record = read_if_allowed(work, work.migration.started_millis).await?;
     let mut updates = Vec::new();
     for (name, there) in old {
         // A write would bring all its deleted documents back.

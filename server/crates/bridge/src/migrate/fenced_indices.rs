@@ -50,7 +50,9 @@ fn steps(there: &OldIndex, wanted: &Map<String, Value>) -> [Map<String, Value>; 
 }
 
 fn gaps(work: &Work<'_>, old: &Survey) -> Vec<Gap> {
-    let (state, migration, mut gaps) = (work.services.cluster.state(), &*work.migration, Vec::new());
+    let state = work.services.cluster.state();
+    let migration = &*work.migration;
+    let mut gaps = Vec::new();
     for index in present(&state, migration) {
         let there = counterpart(old, migration, &index.name).filter(|there| !is_shut(there) && !was_restored(&migration.ledger, there));
         let Some(there) = there else { continue };
@@ -129,7 +131,8 @@ pub(super) fn still_fenced(old: &Survey, migration: &Migration) -> Option<String
 /// Names the indices of a finished wave that take writes in the old cluster.
 #[tandem_common::boxed]
 pub(super) async fn open_of_wave(work: &Work<'_>, wave: &Wave, record: &FenceRecord) -> Result<Option<String>> {
-    let (migration, patterns) = (&*work.migration, wave.patterns.join(","));
+    let migration = &*work.migration;
+    let patterns = wave.patterns.join(",");
     if record.is_lifted {
         let is_open_here = waves::indices(&work.services.cluster.state(), wave).iter().any(|index| !is_blocked(index));
         return Ok(is_open_here.then(|| {
@@ -161,7 +164,9 @@ mod tests {
 
     #[test]
     fn the_replica_of_a_fence_is_added_anew_if_it_may_have_started() {
-        let (replicas, allocation, pipeline) = (NUMBER_OF_REPLICAS.key, INDEX_ALLOCATION_ENABLE.key, "index.default_pipeline");
+        let replicas = NUMBER_OF_REPLICAS.key;
+        let allocation = INDEX_ALLOCATION_ENABLE.key;
+        let pipeline = "index.default_pipeline";
         let wanted = json!({replicas: "2", allocation: "primaries", pipeline: "tandem-fence"});
         for (key, value, expected) in [
             ("index.other", json!("1"), json!([{}, {}])),

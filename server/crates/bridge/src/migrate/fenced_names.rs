@@ -36,11 +36,14 @@ pub(super) fn selection(patterns: &[String], indices: &[Arc<IndexMetadata>], for
 /// Removes the rules of the migrations that are over, and puts those that are `wanted`. Returns what a person should know of the others.
 #[tandem_common::boxed]
 pub(super) async fn keep(work: &Work<'_>, mut settings: Value, wanted: &Selections) -> Result<Vec<String>> {
-    let (migration, mut over, mut problems) = (&*work.migration, Vec::new(), Vec::new());
+    let migration = &*work.migration;
+    let mut over = Vec::new();
+    let mut problems = Vec::new();
     let mut unwanted = name_fence::standing(&settings)?;
     unwanted.retain(|start| !wanted.contains_key(start));
     for start in unwanted {
-        let (is_own, rules) = (start == migration.started_millis, format!("the rules [-_tandem-{start}-…] in [{KEY}] of the old cluster"));
+        let is_own = start == migration.started_millis;
+        let rules = format!("the rules [-_tandem-{start}-…] in [{KEY}] of the old cluster");
         let is_wave = migration.ledger.finished.iter().any(|wave| wave.started_millis == start);
         match fence::read(work, start).await {
             Ok(Some(record)) if record.is_lifted => over.push(start),

@@ -69,7 +69,9 @@ async fn look(work: &mut Work<'_>) -> Result<Vec<String>> {
 /// Returns what a person should know of the fence.
 #[tandem_common::boxed]
 async fn block_for_good(work: &mut Work<'_>) -> Result<Vec<String>> {
-    let (old, migration, mut updates) = (survey::take(work).await?, &*work.migration, Vec::new());
+    let old = survey::take(work).await?;
+    let migration = &*work.migration;
+    let mut updates = Vec::new();
     for name in migration.indices.keys() {
         updates.extend(counterpart(&old, migration, name).map(|there| way_back::blocked(migration, name, there)));
     }

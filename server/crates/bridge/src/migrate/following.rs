@@ -100,7 +100,8 @@ fn copies(state: &ClusterState, work: &Work<'_>) -> Vec<Arc<IndexMetadata>> {
 /// and be the cluster that they were copied from.
 #[tandem_common::boxed]
 async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetadata>>> {
-    let (state, mut gone) = (work.services.cluster.state(), Vec::new());
+    let state = work.services.cluster.state();
+    let mut gone = Vec::new();
     for index in copies(&state, work) {
         let Some(entry) = state.replications.get(&index.name) else { continue };
         if old.get(&index.name).is_some_and(|there| there.target.uuid == entry.leader_uuid.as_str()) {
@@ -122,7 +123,8 @@ async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetad
 /// Whether an old index still goes by this name here, according to the lists of the data streams.
 #[tandem_common::boxed]
 async fn keeps_its_name(work: &Work<'_>, name_there: &str, name: &str) -> Result<bool> {
-    let (streams, version) = (Streams::fetch(&work.connection).await?, work.connection.version().await?);
+    let streams = Streams::fetch(&work.connection).await?;
+    let version = work.connection.version().await?;
     let state = work.services.cluster.state();
     let renamed = streams.renamed(version, &work.migration.patterns);
     Ok(renamed.name_here(&state, work.connection.alias(), version, name_there).as_deref() == Some(name))
@@ -131,8 +133,11 @@ async fn keeps_its_name(work: &Work<'_>, name_there: &str, name: &str) -> Result
 /// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
 #[tandem_common::boxed]
 async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
-    let (services, state, connection) = (work.services, work.services.cluster.state(), work.connection.clone());
-    let (moving, mut problems) = (moving_aliases(&copies(&state, work), old), Vec::new());
+    let services = work.services;
+    let state = work.services.cluster.state();
+    let connection = work.connection.clone();
+    let moving = moving_aliases(&copies(&state, work), old);
+    let mut problems = Vec::new();
     let is_missing = |name: &&String| {
         !inventory::is_followed(&state, connection.alias(), name) && !is_left_behind(work.migration, name, &old[name.as_str()])
     };
@@ -200,7 +205,8 @@ fn moving_aliases(copies: &[Arc<IndexMetadata>], old: &Survey) -> BTreeSet<Strin
 #[tandem_common::boxed]
 async fn held_aliases(work: &Work<'_>, old: &Survey) -> Result<BTreeSet<String>> {
     let copies = copies(&work.services.cluster.state(), work);
-    let (moving, mut held) = (moving_aliases(&copies, old), BTreeSet::new());
+    let moving = moving_aliases(&copies, old);
+    let mut held = BTreeSet::new();
     for index in &copies {
         let Some(there) = old.get(&index.name) else { continue };
         let gained: Vec<String> =
@@ -223,7 +229,8 @@ fn alias_changes(
 ) -> Vec<AliasChange> {
     let is_deleted = |name: &String| deleted.iter().any(|index| index.name == *name);
     let is_taken = |name: &String| (state.indices.contains_key(name) && !is_deleted(name)) || state.data_streams.contains_key(name);
-    let (none, mut changes) = (BTreeMap::new(), Vec::new());
+    let none = BTreeMap::new();
+    let mut changes = Vec::new();
     for index in copies.iter().filter(|index| !is_deleted(&index.name)) {
         let wanted = old.get(&index.name).map_or(&none, |there| &there.aliases);
         for alias in index.aliases.keys().filter(|alias| !wanted.contains_key(*alias) && !held.contains(*alias)) {

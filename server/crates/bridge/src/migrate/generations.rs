@@ -26,7 +26,8 @@ pub(super) fn way_out(stream: &str) -> String {
 /// the generations that were deleted here before they went back.
 #[tandem_common::boxed]
 pub(super) async fn create(work: &Work<'_>, stream: &str, name: &str) -> Result<()> {
-    let (connection, path) = (&work.connection, encode(stream));
+    let connection = &work.connection;
+    let path = encode(stream);
     let wanted = split_backing_name(name).map_or(1, |(_, generation)| generation);
     let current = match connection.json(Method::POST, &format!("/{path}/_rollover?dry_run=true"), None).await {
         Ok(planned) => match planned["new_index"].as_str().and_then(split_backing_name) {
@@ -50,9 +51,7 @@ pub(super) async fn create(work: &Work<'_>, stream: &str, name: &str) -> Result<
             require_pushed(work, &former).await?;
         }
         let rolled = connection.json(Method::POST, &format!("/{path}/_rollover"), None).await?;
-        if !is_here
-            && let Some(passed) = rolled["old_index"].as_str()
-        {
+        if !is_here && let Some(passed) = rolled["old_index"].as_str() {
             delete_unused(work, passed).await?;
         }
     }
@@ -62,7 +61,9 @@ pub(super) async fn create(work: &Work<'_>, stream: &str, name: &str) -> Result<
 /// Fails until the old cluster has every write of a backing index that has been rolled over here.
 #[tandem_common::boxed]
 async fn require_pushed(work: &Work<'_>, name: &str) -> Result<()> {
-    let (services, context, state) = (work.services, &work.context, work.services.cluster.state());
+    let services = work.services;
+    let context = &work.context;
+    let state = work.services.cluster.state();
     let index = state.index(name)?;
     if index.state != IndexState::Open || !state.pushes.contains_key(&index.uuid) {
         return Err(failed(format!("[{name}] has to be open and pushed first")));
@@ -84,7 +85,8 @@ async fn require_pushed(work: &Work<'_>, name: &str) -> Result<()> {
 /// Deletes an old backing index unless it has taken a write, or is the counterpart of one that was deleted here.
 #[tandem_common::boxed]
 async fn delete_unused(work: &Work<'_>, name: &str) -> Result<()> {
-    let (connection, there) = (&work.connection, target::Target::describe(&work.connection, name).await?);
+    let connection = &work.connection;
+    let there = target::Target::describe(&work.connection, name).await?;
     if work.migration.ledger.old_uuids.values().any(|uuid| *uuid == there.uuid) {
         return Ok(());
     }

@@ -120,8 +120,10 @@ pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
         work.commit_now().await?;
     }
     for index in indices {
-        let (connection, migration) = (&work.connection, &mut *work.migration);
-        let (name, now) = (&index.name, changeable(&index));
+        let connection = &work.connection;
+        let migration = &mut *work.migration;
+        let name = &index.name;
+        let now = changeable(&index);
         let Some(there) = counterpart(old, migration, name) else { continue };
         let changed =
             migration.ledger.settings.get(name).map_or_else(|| unsent(&now, &there.target.settings), |before| changes(before, &now));
@@ -155,7 +157,8 @@ mod tests {
 
     #[test]
     fn an_old_index_of_which_nothing_is_noted_gets_the_settings_that_it_lacks() {
-        let (window, analyzer) = ("index.max_result_window", "index.analysis.analyzer.a.type");
+        let window = "index.max_result_window";
+        let analyzer = "index.analysis.analyzer.a.type";
         for (key, there, is_sent) in [
             (window, None, true),
             (window, Some("5"), true),

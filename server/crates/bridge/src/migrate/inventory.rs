@@ -89,7 +89,8 @@ pub(super) fn is_followed(state: &ClusterState, alias: &str, name: &str) -> bool
 /// As [`list_with_closed`], but a closed index stays behind until it is opened. It counts only if it is followed or selected by its name.
 #[tandem_common::boxed]
 pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
-    let (mut all, state) = (list_with_closed(services, connection, patterns).await?, services.cluster.state());
+    let mut all = list_with_closed(services, connection, patterns).await?;
+    let state = services.cluster.state();
     all.retain(|name, listed| listed.is_open || is_followed(&state, connection.alias(), name) || patterns.contains(name));
     Ok(all)
 }
@@ -116,7 +117,9 @@ fn is_held_by_copies(state: &ClusterState, alias: &str, name: &str) -> bool {
 /// # Errors
 /// The old cluster does not answer. What it refuses is a note.
 pub(super) async fn judge(services: &CcrServices, connection: &Connection, accepts_filtered_source: bool, listed: &Listed) -> Result<Item> {
-    let (name, path, mut notes) = (listed.name.as_str(), encode(&listed.name_there), Vec::new());
+    let name = listed.name.as_str();
+    let path = encode(&listed.name_there);
+    let mut notes = Vec::new();
     if listed.name_there != name {
         let reason = "a backing index is named by its data stream and its generation alone";
         notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), reason));

@@ -25,7 +25,8 @@ pub(crate) async fn keep_definitions(services: &CcrServices, connection: &Connec
     let is_needed = |kind: &str, name: &str| Kind::named(kind).is_some_and(|kind| needed.contains(&(kind, name.to_owned())));
     let is_wanted = |kind: &str, name: &str| selects(patterns(rule, kind), name) || is_needed(kind, name);
     items.extend(definitions::judge_found(services, version, found, is_wanted, check));
-    let (here, mut reasons) = (Definitions::for_rules(&services.cluster.state()), Vec::new());
+    let here = Definitions::for_rules(&services.cluster.state());
+    let mut reasons = Vec::new();
     for item in &items {
         if let Some(refusal) = item.refusal() {
             reasons.push(refusal);

@@ -41,7 +41,8 @@ struct Reached(Mutex<BTreeMap<IndexUuid, Mark>>);
 /// Returns the present marks of the migration's indices.
 #[tandem_common::boxed]
 pub(super) async fn marks(work: &Work<'_>, old: &Survey) -> Result<Marks> {
-    let (mut stats, mut metadata) = (Map::new(), Map::new());
+    let mut stats = Map::new();
+    let mut metadata = Map::new();
     let of_indices = |indices: &Value| indices.as_object().cloned().unwrap_or_default();
     for list in lists(&survey::names_there(old, work.migration)) {
         stats.extend(of_indices(&work.connection.fetch(&format!("/{list}/{STATS}")).await?["indices"]));
@@ -89,7 +90,8 @@ pub(super) async fn drain_changed(work: &Work<'_>, marks: &Marks, limit: Duratio
 #[tandem_common::boxed]
 async fn drain_one(work: &Work<'_>, name: &str, mark: Option<&Mark>, limit: Duration) -> Result<Option<String>> {
     require_running(work, name)?;
-    let (state, reached) = (work.services.cluster.state(), &work.services.memory::<Reached>().0);
+    let state = work.services.cluster.state();
+    let reached = &work.services.memory::<Reached>().0;
     let index = state.index(name)?;
     // Elasticsearch 6.8 shows no version of a mapping.
     let mark = mark.filter(|mark| mark.metadata["mapping_version"].is_u64() && mark.max_seq_nos.len() == index.shards.len());
@@ -97,7 +99,8 @@ async fn drain_one(work: &Work<'_>, name: &str, mark: Option<&Mark>, limit: Dura
     if is_reached {
         return Ok(None);
     }
-    let (time, mut shards) = (Drain::within(limit), follower::drain(work.services, &work.context, name, limit).await?);
+    let time = Drain::within(limit);
+    let mut shards = follower::drain(work.services, &work.context, name, limit).await?;
     // The first count may be from before the last refresh. Writes are stopped, so no later one differs from the second.
     if work.migration.phase == Phase::Draining && shards.iter().any(|shard| shard.lacks_documents) {
         shards = follower::drain(work.services, &work.context, name, time.left()).await?;

@@ -47,7 +47,8 @@ impl LeftBehind {
 /// The old cluster does not answer at all.
 #[tandem_common::boxed]
 pub(super) async fn list(services: &CcrServices, alias: &str, items: &[Item]) -> Result<Vec<LeftBehind>> {
-    let (connection, state) = (Connection::get(services, alias)?.patient(), services.cluster.state());
+    let connection = Connection::get(services, alias)?.patient();
+    let state = services.cluster.state();
     let planned: Planned<'_> = items.iter().map(|item| (item.kind, item.name.as_str())).collect();
     let version = connection.version().await?;
     let mut all = Vec::new();
@@ -80,8 +81,13 @@ fn has_moved(state: &ClusterState, alias: &str, name: &str) -> bool {
 
 #[tandem_common::boxed]
 async fn indices(services: &CcrServices, connection: &Connection, planned: &Planned<'_>) -> Result<Vec<LeftBehind>> {
-    let (mut saved, mut system, mut closed, mut others) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let (state, undotted, all) = (services.cluster.state(), ["*".to_owned()], ["*", ".*"].map(str::to_owned));
+    let mut saved = Vec::new();
+    let mut system = Vec::new();
+    let mut closed = Vec::new();
+    let mut others = Vec::new();
+    let state = services.cluster.state();
+    let undotted = ["*".to_owned()];
+    let all = ["*", ".*"].map(str::to_owned);
     for (name, listed) in inventory::list_with_closed(services, connection, &all).await? {
         if planned.contains(&(Item::INDEX, name.as_str())) || has_moved(&state, connection.alias(), &name) {
             continue;
@@ -107,7 +113,9 @@ async fn indices(services: &CcrServices, connection: &Connection, planned: &Plan
 #[tandem_common::boxed]
 async fn stored(state: &ClusterState, connection: &Connection, planned: &Planned<'_>) -> Result<Vec<LeftBehind>> {
     let (found, refused) = definitions::list(connection, |kind| Kind::named(kind).is_some()).await?;
-    let (here, mut managed, mut others) = (Definitions::of_cluster(state), Vec::new(), Vec::new());
+    let here = Definitions::of_cluster(state);
+    let mut managed = Vec::new();
+    let mut others = Vec::new();
     for (kind, name, body) in found {
         let is_here = Kind::named(kind).is_some_and(|kind| here.get(kind, &name).is_some());
         if is_here || planned.contains(&(kind, name.as_str())) || name.starts_with(FENCE) {

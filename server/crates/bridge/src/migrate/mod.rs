@@ -195,7 +195,8 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     let finished = before.map(|before| waves::records(&state, before)).unwrap_or_default();
     let skipped = plan.refused_subjects();
     let waves = before.map(|before| waves::finished(before)).unwrap_or_default();
-    let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
+    let now = clock::wall_millis();
+    let running = before.filter(|before| before.phase == Phase::Following);
     let unchanged = running.filter(|running| running.patterns == selection.indices && !selection.skips_refused);
     let aliases = unchanged.map(|running| running.ledger.aliases.clone()).unwrap_or_default();
     let migration = Migration {
@@ -257,7 +258,9 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
         if has_cutover_begun(alias, &migration, request)? {
             return Ok(());
         }
-        let (policies, user, entered) = (policies.clone(), user.clone(), entering(&migration, Phase::CatchingUp));
+        let policies = policies.clone();
+        let user = user.clone();
+        let entered = entering(&migration, Phase::CatchingUp);
         let mut next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entered };
         next.ledger.copied.extend(definition_sync::names_of(&plan.items));
         store(services, context, alias, Some(migration.revision), Some(next)).await

@@ -31,7 +31,8 @@ pub(super) async fn marks(connection: &Connection, names: &BTreeSet<String>) -> 
 #[tandem_common::boxed]
 pub(super) async fn note(work: &mut Work<'_>, indices: Vec<(String, String)>) -> Result<()> {
     let names: BTreeSet<String> = indices.iter().map(|(_, there)| there.clone()).collect();
-    let (mut found, ledger) = (marks(&work.connection, &names).await?, &mut work.migration.ledger);
+    let mut found = marks(&work.connection, &names).await?;
+    let ledger = &mut work.migration.ledger;
     let mut kept = std::mem::take(&mut ledger.only_blocked);
     kept.retain(|name, mark| is_noted(ledger, name, &mark.uuid));
     ledger.only_blocked = kept;

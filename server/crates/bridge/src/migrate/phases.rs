@@ -88,7 +88,8 @@ impl Workflow for Migrations {
     }
 
     fn commit<'a>(&'a self, alias: &'a str, migration: Migration, progress: Progress<Phase>) -> BoxFuture<'a, Result<()>> {
-        let (phase, revision) = (migration.phase, migration.revision);
+        let phase = migration.phase;
+        let revision = migration.revision;
         let next = match progress {
             Progress::Advance(next) => entering(&migration, next),
             Progress::Wait(detail) => Migration { detail: (!detail.is_empty()).then_some(detail), ..migration },

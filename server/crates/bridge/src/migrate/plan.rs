@@ -44,7 +44,9 @@ impl Selection {
     /// Returns what a request for this selection moves: without what earlier waves have moved, and with the objects of Dashboards.
     #[tandem_common::boxed]
     pub(super) async fn completed(&self, services: &CcrServices, alias: &str) -> Result<Selection> {
-        let (connection, state, mut selection) = (Connection::get(services, alias)?.patient(), services.cluster.state(), self.clone());
+        let connection = Connection::get(services, alias)?.patient();
+        let state = services.cluster.state();
+        let mut selection = self.clone();
         if let Some(last) = state.migrations.get(alias) {
             waves::exclude_moved(&state, last, &mut selection.indices);
         }
@@ -109,7 +111,8 @@ impl Item {
 
     /// Returns its refusal, unless the last start has skipped it. An index that was accepted since is not skipped either.
     pub(super) fn unskipped_refusal(&self, migration: &Migration) -> Option<String> {
-        let (refusal, is_accepted) = (self.refusal()?, self.kind == Self::INDEX && migration.indices.contains_key(&self.name));
+        let refusal = self.refusal()?;
+        let is_accepted = self.kind == Self::INDEX && migration.indices.contains_key(&self.name);
         let is_skipped = migration.skips(&self.subject()) && !is_accepted;
         let advice = if migration.skips_refused { " (the last start has not skipped it; repeat that to go on without it)" } else { "" };
         (!is_skipped).then(|| format!("{refusal}{advice}"))
@@ -174,7 +177,8 @@ pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Select
         items.push(inventory::judge(services, connection, selection.accepts_filtered_source, listed).await?);
     }
     // Settings that cannot be read are named among what stays behind.
-    let (settings, state) = (cluster_settings::read(connection).await.unwrap_or_default(), services.cluster.state());
+    let settings = cluster_settings::read(connection).await.unwrap_or_default();
+    let state = services.cluster.state();
     items.extend(cluster_settings::items(&state, settings, &selection.definitions));
     items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);
     let mut all: Vec<String> = items.iter().filter_map(without_way_back).collect();

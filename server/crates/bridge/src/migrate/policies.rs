@@ -35,7 +35,8 @@ fn policy_of<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Option<&'a S
 /// Returns the policies that the old cluster does not have as they are here; null for a deleted one. One that this cluster had of its own
 /// counts only if an index of the migration has it. Pure.
 fn changes(state: &ClusterState, migration: &Migration) -> BTreeMap<String, Value> {
-    let (none, indices) = (BTreeMap::new(), present(state, migration));
+    let none = BTreeMap::new();
+    let indices = present(state, migration);
     let sent = migration.ledger.digests.as_ref().and_then(|digests| digests.get(POLICY)).unwrap_or(&none);
     let mut ids: BTreeSet<&String> = indices.iter().filter_map(|index| policy_of(state, index)).collect();
     ids.extend(migration.policies.keys().chain(sent.keys()));
@@ -149,7 +150,8 @@ async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<(
 /// as is a failure that outlasts [`ATTACH_LIMIT`].
 #[tandem_common::boxed]
 pub(super) async fn attach(work: &mut Work<'_>) {
-    let (state, mut wanted) = (work.services.cluster.state(), BTreeMap::<Option<String>, BTreeSet<String>>::new());
+    let state = work.services.cluster.state();
+    let mut wanted = BTreeMap::<Option<String>, BTreeSet<String>>::new();
     for index in present(&state, work.migration) {
         // One that has not moved still manages the old index.
         let moved = work.migration.indices[&index.name].policy.as_ref().filter(|id| work.migration.policies.contains_key(*id));
@@ -158,13 +160,12 @@ pub(super) async fn attach(work: &mut Work<'_>) {
         let is_refused =
             |id: &String| !is_shared(work.migration, id) && work.migration.ledger.refused.contains_key(&format!("{POLICY} [{id}]"));
         let is_due = ours != moved && !ours.is_some_and(is_refused);
-        if is_due
-            && let Some(push) = state.pushes.get(&index.uuid)
-        {
+        if is_due && let Some(push) = state.pushes.get(&index.uuid) {
             wanted.entry(ours.cloned()).or_default().insert(push.target.clone());
         }
     }
-    let (connection, time) = (&work.connection, Drain::within(ATTACH_LIMIT));
+    let connection = &work.connection;
+    let time = Drain::within(ATTACH_LIMIT);
     for (policy, names) in wanted {
         let attempt = || replace(connection, &names, policy.as_deref());
         let outcome = poll_until(ATTACH_PAUSE, time.left(), attempt, |seen| seen.as_ref().err().is_none_or(is_refusal)).await;

@@ -87,10 +87,12 @@ mod tests {
     #[test]
     fn only_a_template_whose_priority_another_takes_steps_aside() {
         let template = |priority: i64| json!({"index_patterns": ["l*"], "priority": priority});
-        let (first, second) = (template(1), template(2));
+        let first = template(1);
+        let second = template(2);
         let present = Bodies::from([("x", &first), ("y", &second)]);
         for (x, y, expected) in [(2, 1, vec![("y", 4), ("x", 3)]), (2, 3, vec![("y", 4)]), (1, 2, vec![]), (5, 6, vec![])] {
-            let (x, y) = (template(x), template(y));
+            let x = template(x);
+            let y = template(y);
             let found = stepping_aside(&present, &Bodies::from([("x", &x), ("y", &y)]));
             assert_eq!(Vec::from_iter(found.iter().map(|(name, body)| (name.as_str(), priority(body)))), expected);
         }

@@ -37,7 +37,9 @@ pub(super) fn was_restored(ledger: &Ledger, there: &OldIndex) -> bool {
 pub(super) async fn shut_out(work: &mut Work<'_>, old: &Survey) -> Result<()> {
     work.migration.ledger.old_histories.get_or_insert_with(|| histories(old));
     forget_deleted(work, old).await;
-    let (mut block, mut updates, mut names) = (write_block(), Vec::new(), Vec::new());
+    let mut block = write_block();
+    let mut updates = Vec::new();
+    let mut names = Vec::new();
     block.insert(BLOCKS_READ_ONLY.key.to_owned(), Value::Null);
     for name in work.names() {
         if let Some(there) = counterpart(old, work.migration, &name).filter(|there| was_restored(&work.migration.ledger, there)) {

@@ -13,7 +13,8 @@ use tandem_common::{ErrorClass, Result};
 #[tandem_common::boxed]
 pub(super) async fn refuse(work: &Work<'_>, old: &Survey) -> Result<()> {
     let migration = &*work.migration;
-    let (indices, mut inside) = (selected(&work.services.cluster.state(), migration), names_there(old, migration));
+    let indices = selected(&work.services.cluster.state(), migration);
+    let mut inside = names_there(old, migration);
     inside.extend(indices.iter().map(|index| index.name.clone()));
     let is_new = |name: &str| old.contains_key(name) && migration.ledger.left_behind.as_ref().is_some_and(|left| !left.contains_key(name));
     let mut obstacles = Vec::new();

@@ -60,7 +60,9 @@ fn present_names(state: &ClusterState, migration: &Migration) -> Vec<String> {
 /// Returns what the pushes still wait for, if an index has more than `allowed` operations left.
 async fn behind(work: &Work<'_>, names: &[String], allowed: u64) -> Result<Option<String>> {
     planted!(RollbackUnchecked, return Ok(None));
-    let (services, context, migration) = (work.services, &work.context, &*work.migration);
+    let services = work.services;
+    let context = &work.context;
+    let migration = &*work.migration;
     let waits = for_each(names.to_vec(), |name| async move {
         let (push, shards) = push::status(services, context, &name).await?;
         let pending: u64 = shards.iter().map(|shard| shard.pending).sum();
@@ -147,7 +149,9 @@ async fn check(work: &mut Work<'_>) -> Result<(Survey, bool)> {
 #[tandem_common::boxed]
 async fn require_writable(work: &Work<'_>) -> Result<()> {
     let listed = inventory::list_with_closed(work.services, &work.connection, &work.migration.patterns).await?;
-    let (state, migration, mut obstacles) = (work.services.cluster.state(), &*work.migration, Vec::new());
+    let state = work.services.cluster.state();
+    let migration = &*work.migration;
+    let mut obstacles = Vec::new();
     for index in present(&state, migration) {
         let name = &index.name;
         let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), listed.get(name)) else { continue };
@@ -202,7 +206,9 @@ fn refuse_unnamed(work: &Work<'_>, named: &BTreeMap<String, String>) -> Result<(
 /// Waits briefly for the old cluster to have the writes that were made until now, and returns whether it has.
 #[tandem_common::boxed]
 async fn has_earlier_writes(work: &Work<'_>, names: &[String]) -> Result<bool> {
-    let (services, context, time) = (work.services, &work.context, &Drain::within(DRAIN_SLICE));
+    let services = work.services;
+    let context = &work.context;
+    let time = &Drain::within(DRAIN_SLICE);
     let outcomes = for_each(names.to_vec(), |name| async move {
         let look = || push::status(services, context, &name);
         let (_, first) = look().await?;
@@ -253,7 +259,9 @@ async fn send_mappings(work: &mut Work<'_>, state: &ClusterState, names: &[Strin
 /// refused only when nothing is left that could overwrite what they then do there.
 #[tandem_common::boxed]
 async fn stop_writes(work: &Work<'_>, names: &[String]) -> Result<Option<String>> {
-    let (services, context, state) = (work.services, &work.context, &*work.services.cluster.state());
+    let services = work.services;
+    let context = &work.context;
+    let state = &*work.services.cluster.state();
     let open: Vec<String> =
         present(state, work.migration).iter().filter(|index| !is_blocked(index)).map(|index| index.name.clone()).collect();
     if !open.is_empty() {
@@ -278,7 +286,8 @@ async fn stop_writes(work: &Work<'_>, names: &[String]) -> Result<Option<String>
 /// after their clients have given up.
 #[tandem_common::boxed]
 async fn refuse_stalled(work: &Work<'_>, old: &Survey) -> Result<()> {
-    let (state, mut updates) = (work.services.cluster.state(), Vec::new());
+    let state = work.services.cluster.state();
+    let mut updates = Vec::new();
     for index in present(&state, work.migration) {
         let stalls = state.pushes.get(&index.uuid).is_some_and(|found| push::stops_other_writers(found));
         let there =
@@ -392,7 +401,8 @@ pub(super) async fn drop_copies(
         return Ok(());
     }
     let connection = Connection::guarded(services, alias)?;
-    let (old, mut dropped) = (survey::of(services, &connection, &selection.indices).await?, BTreeMap::new());
+    let old = survey::of(services, &connection, &selection.indices).await?;
+    let mut dropped = BTreeMap::new();
     for index in copies {
         let name = &index.name;
         let reason = match old.get(name) {

@@ -58,7 +58,8 @@ fn is_deleted(state: &ClusterState, migration: &Migration, name: &str, there: &O
 /// Removes the aliases of the old indices that have these names, there and in `old`.
 #[tandem_common::boxed]
 async fn remove_aliases(work: &Work<'_>, old: &mut Survey, names: &BTreeSet<String>) -> Result<()> {
-    let (mut actions, mut holders) = (Vec::new(), Vec::new());
+    let mut actions = Vec::new();
+    let mut holders = Vec::new();
     for name in work.migration.indices.keys() {
         let Some(there) = counterpart(old, work.migration, name) else { continue };
         for alias in there.aliases.keys().filter(|alias| names.contains(*alias)) {
@@ -81,8 +82,10 @@ async fn remove_aliases(work: &Work<'_>, old: &mut Survey, names: &BTreeSet<Stri
 /// Frees the names that are in use here again, and takes what had them out of `old`. Returns the names that stay taken, each with why.
 #[tandem_common::boxed]
 pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<BTreeMap<String, String>> {
-    let (state, mut obstacles) = (work.services.cluster.state(), BTreeMap::new());
-    let (mut in_use, mut aliases) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
+    let state = work.services.cluster.state();
+    let mut obstacles = BTreeMap::new();
+    let mut in_use = BTreeSet::<String>::new();
+    let mut aliases = BTreeSet::<String>::new();
     for index in selected(&state, work.migration) {
         in_use.insert(index.name.clone());
         in_use.extend(state.data_stream_of(&index.name).map(|(stream, _)| stream.clone()));
@@ -123,9 +126,11 @@ pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<
 
 #[tandem_common::boxed]
 async fn move_to_clone(work: &mut Work<'_>, name: &str, there: &OldIndex) -> Result<()> {
-    let (connection, path) = (work.connection.clone(), encode(&there.name));
+    let connection = work.connection.clone();
+    let path = encode(&there.name);
     // The index may have taken writes since an earlier migration cloned it.
-    let (short, started) = (name.chars().take(NAME_CHARS_MAX).collect::<String>(), work.migration.started_millis);
+    let short = name.chars().take(NAME_CHARS_MAX).collect::<String>();
+    let started = work.migration.started_millis;
     let clone = format!("{PREFIX}{short}-{}-{started}", there.target.uuid.to_lowercase());
     survey::put_settings(&connection, vec![blocked(work.migration, name, there)]).await?;
     if there.is_closed() {

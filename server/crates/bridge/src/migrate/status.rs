@@ -70,7 +70,8 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
         migration.ledger.refused.clear();
     }
     let context = &Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
-    let (seen, ledger) = (&*migration, &migration.ledger);
+    let seen = &*migration;
+    let ledger = &migration.ledger;
     let names: BTreeSet<String> = seen.indices.keys().chain(ledger.closed.keys()).chain(ledger.restored.values()).cloned().collect();
     let mut indices: Vec<IndexStatus> =
         for_each(Vec::from_iter(names), |name| async move { Ok(of_index(services, context, seen, name).await) }).await?;

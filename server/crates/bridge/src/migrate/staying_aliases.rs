@@ -26,7 +26,8 @@ pub(super) fn note(migration: &mut Migration, copies: &[Arc<IndexMetadata>], old
 /// Returns a problem for each index outside that takes the writes to an alias of the migration, or that is all that is left of it.
 #[tandem_common::boxed]
 pub(super) async fn find(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
-    let (mut kept, mut written) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
+    let mut kept = BTreeSet::<String>::new();
+    let mut written = BTreeSet::<String>::new();
     for (alias, found) in work.migration.indices.keys().filter_map(|name| old.get(name)).flat_map(|there| &there.aliases) {
         kept.insert(alias.clone());
         if found.is_write_index == Some(true) {
@@ -44,7 +45,8 @@ pub(super) async fn find(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String
 /// have yet, is left to the next look.
 #[tandem_common::boxed]
 async fn outside(work: &Work<'_>, old: &Survey, names: &BTreeSet<String>) -> Result<Vec<OldIndex>> {
-    let (migration, mut found) = (&*work.migration, Vec::<OldIndex>::new());
+    let migration = &*work.migration;
+    let mut found = Vec::<OldIndex>::new();
     for list in lists(names) {
         let path = format!("/{list}?flat_settings=true&ignore_unavailable=true&filter_path=*.settings,*.aliases,*.data_stream");
         let answer = work.connection.fetch(&path).await?;
@@ -68,7 +70,8 @@ async fn left_behind(work: &Work<'_>, old: &Survey, left: &BTreeSet<String>) -> 
         }
         found => found?,
     };
-    let (state, mut problems) = (work.services.cluster.state(), Vec::new());
+    let state = work.services.cluster.state();
+    let mut problems = Vec::new();
     for there in &found {
         // An earlier wave has moved it.
         let moved = if there.target.is_blocked() { state.indices.get(&there.name) } else { None };

@@ -54,7 +54,8 @@ fn taken_outside(state: &ClusterState, migration: &Migration) -> Vec<String> {
 /// Returns an obstacle for each of the [`holders`], unless it is the same in the old cluster, as for an index of an earlier wave.
 #[tandem_common::boxed]
 pub(super) async fn find(work: &Work<'_>) -> Result<Vec<String>> {
-    let (holders, mut obstacles) = (holders(&work.services.cluster.state(), work.migration), Vec::new());
+    let holders = holders(&work.services.cluster.state(), work.migration);
+    let mut obstacles = Vec::new();
     for (alias, index, is_write_index) in holders {
         let answer = work.connection.fetch(&format!("/_alias/{}", encode(&alias))).await;
         let answer =

@@ -30,11 +30,13 @@ pub(super) fn note(state: &str) -> Note {
 /// Retires the copies of the indices that the plan finds closed or red.
 #[tandem_common::boxed]
 pub(super) async fn retire_copies(services: &CcrServices, context: &Context, alias: &str, plan: &mut Plan) -> Result<()> {
-    let (state, mut dropped) = (services.cluster.state(), BTreeMap::new());
+    let state = services.cluster.state();
+    let mut dropped = BTreeMap::new();
     for Item { kind, name, notes, .. } in &plan.items {
         let is_unreadable = *kind == Item::INDEX && notes.iter().any(|note| note.subject == SUBJECT);
         let is_copy = is_followed(&state, alias, name) && state.group_of_follower(name).is_none();
-        if is_unreadable && is_copy
+        if is_unreadable
+            && is_copy
             && let Some(index) = state.indices.get(name)
         {
             plan.warnings.push(format!("[{name}] stays in the old cluster, and its copy is kept as a retired index."));

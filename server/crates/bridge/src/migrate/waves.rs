@@ -44,7 +44,8 @@ pub(super) async fn take_in_lifted(work: &mut Work<'_>) -> Result<()> {
         if !fence::is_lifted_of(work, wave.started_millis).await? {
             continue;
         }
-        let (state, migration) = (work.services.cluster.state(), &mut *work.migration);
+        let state = work.services.cluster.state();
+        let migration = &mut *work.migration;
         for index in indices(&state, &wave) {
             migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
         }
@@ -88,7 +89,8 @@ pub(super) fn exclude_moved(state: &ClusterState, last: &Migration, patterns: &m
 /// A wave is excluded by its pattern, which covers the indices of tomorrow. Whoever asks for a part of it wants what it has left behind,
 /// so then only the indices that are this cluster's `own` are. Pure.
 fn exclusions(waves: &BTreeSet<String>, patterns: &[String], own: &BTreeSet<&str>) -> BTreeSet<String> {
-    let (asked, mut excluded) = (Vec::from_iter(patterns.iter().filter(|one| !one.starts_with('-'))), BTreeSet::new());
+    let asked = Vec::from_iter(patterns.iter().filter(|one| !one.starts_with('-')));
+    let mut excluded = BTreeSet::new();
     for wave in waves {
         if asked.iter().any(|one| pattern::matches(wave, one)) {
             let moved = own.iter().filter(|name| selects(std::slice::from_ref(wave), name) && selects(patterns, name));
@@ -102,7 +104,8 @@ fn exclusions(waves: &BTreeSet<String>, patterns: &[String], own: &BTreeSet<&str
 
 /// Warns of each pattern that has only been kept off the present indices of an earlier wave, and would take those of tomorrow. Pure.
 pub(super) fn warnings(last: &Migration, patterns: &[String]) -> Vec<String> {
-    let (waves, mut warnings) = (finished(last), Vec::new());
+    let waves = finished(last);
+    let mut warnings = Vec::new();
     for one in patterns.iter().filter(|one| one.contains('*') && waves.iter().any(|wave| pattern::matches(wave, one))) {
         if !one.starts_with('-') && patterns.iter().filter_map(|other| other.strip_prefix('-')).any(|name| pattern::matches(one, name)) {
             warnings.push(format!(

@@ -110,7 +110,9 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
     creating::settle(work, old);
     strayed_aliases::note(work.migration, old);
     let taken = set_aside::free_names(work, old).await?;
-    let (mut obstacles, mut has_changed, mut failure) = (Vec::from_iter(taken.values().cloned()), false, None);
+    let mut obstacles = Vec::from_iter(taken.values().cloned());
+    let mut has_changed = false;
+    let mut failure = None;
     let announced = creating::announce(work, old, &indices);
     for index in indices {
         let is_taken = taken.contains_key(split_backing_name(&index.name).map_or(index.name.as_str(), |(stream, _)| stream));
@@ -140,7 +142,8 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
 /// Moves the aliases in one request, and then closes the indices that were deleted here. Returns `false` if that has to wait.
 #[tandem_common::boxed]
 pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bool> {
-    let (state, mut actions) = (work.services.cluster.state(), Vec::<Value>::new());
+    let state = work.services.cluster.state();
+    let mut actions = Vec::<Value>::new();
     let (waiting, indices): (Vec<_>, Vec<_>) =
         selected(&state, work.migration).into_iter().partition(|index| closed::waits(work, index) && !work.migration.has(index));
     // A new index that is closed has no counterpart yet. An alias that only it has stays where it is, or a write could create an index.
@@ -220,7 +223,10 @@ pub(super) async fn require_acknowledged(connection: &Connection, path: &str, bo
 /// Replaces the fence of the `deleted` indices with a block, and closes them. Those that the old cluster lacks too are forgotten.
 #[tandem_common::boxed]
 async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<()> {
-    let (migration, mut updates, mut open, mut closed) = (&mut *work.migration, Vec::new(), BTreeSet::new(), Vec::new());
+    let migration = &mut *work.migration;
+    let mut updates = Vec::new();
+    let mut open = BTreeSet::new();
+    let mut closed = Vec::new();
     let mut blocked_now: Vec<(String, String)> = Vec::new();
     forget_gone(&mut migration.ledger, old);
     for name in deleted {
@@ -263,7 +269,9 @@ pub(super) fn blocked(migration: &Migration, name: &str, there: &OldIndex) -> Up
 /// After a rollback that was given up: fences the old indices that it has blocked, closed or opened.
 #[tandem_common::boxed]
 pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
-    let (state, mut updates, mut blocked) = (work.services.cluster.state(), Vec::new(), Vec::<String>::new());
+    let state = work.services.cluster.state();
+    let mut updates = Vec::new();
+    let mut blocked = Vec::<String>::new();
     for index in present(&state, work.migration) {
         let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), counterpart(old, work.migration, &index.name)) else { continue };
         if peculiar::stays_blocked(work.migration, &index.name, found) || was_restored(&work.migration.ledger, there) {

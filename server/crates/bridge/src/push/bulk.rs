@@ -77,7 +77,8 @@ impl Batch {
     async fn send_first(&mut self, connection: &Connection, push: &Push, bytes_max: &mut usize) -> Result<()> {
         let (body, count) = self.first_lines(push, *bytes_max)?;
         // A rewrite that is carried out twice would look like another client's write, so each needs a fresh look at the document.
-        let (bytes, rewritten) = (body.len(), std::mem::take(&mut self.rewrites));
+        let bytes = body.len();
+        let rewritten = std::mem::take(&mut self.rewrites);
         let target = if stops_other_writers(push) { "/_bulk?pipeline=_none&wait_for_active_shards=1" } else { "/_bulk?pipeline=_none" };
         let reply = connection.send(Method::POST, target, Body::Lines(body.into())).await?;
         if reply.status == 413 {
@@ -94,13 +95,14 @@ impl Batch {
         let items = answer["items"].as_array().filter(|items| items.len() == count);
         let items =
             items.ok_or_else(|| Error::named("status_exception", 502, "the answer to a bulk request does not have all its items"))?;
-        let (mut left, mut first) = (Vec::new(), None);
+        let mut left = Vec::new();
+        let mut first = None;
         for (change, item) in self.changes.iter().zip(items) {
             planted!(BulkItemErrorIgnored, continue);
             let item = item.as_object().and_then(|item| item.values().next()).unwrap_or(&Value::Null);
             let why = || {
-                let (kind, reason) =
-                    (item["error"]["type"].as_str().unwrap_or_default(), item["error"]["reason"].as_str().unwrap_or_default());
+                let kind = item["error"]["type"].as_str().unwrap_or_default();
+                let reason = item["error"]["reason"].as_str().unwrap_or_default();
                 format!("[{}] answered [{}] for the document [{}]: {kind}: {reason}", push.target, item["status"], change.id)
             };
             match outcome(item) {

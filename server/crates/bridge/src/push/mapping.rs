@@ -27,7 +27,8 @@ pub(super) fn has_moved(push: &Push) -> bool {
 /// Sends what the target needs to take the documents. For `has_leftovers`, see [`leniency::has_leftovers`].
 #[tandem_common::boxed]
 pub(super) async fn send_fields(connection: &Connection, push: &Push, mapping: &Mapping, has_leftovers: bool) -> Result<()> {
-    let (mut target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
+    let mut target = Target::describe(connection, &push.target).await?;
+    let here = mapping.to_json();
     let has_put = put_fields(connection, push, &here, &target).await?;
     if !has_moved(push) {
         return Ok(());
@@ -97,7 +98,8 @@ fn other_type(prefix: &str, here: &Value, copied: &Value) -> Option<Error> {
 /// Sends the fields, their changes and the options to a target that has every document from before this mapping.
 #[tandem_common::boxed]
 pub(crate) async fn send_all(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
-    let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
+    let target = Target::describe(connection, &push.target).await?;
+    let here = mapping.to_json();
     put_fields(connection, push, &here, &target).await?;
     let mut options: Map<String, Value> = OPTIONS.iter().filter_map(|key| Some(((*key).to_owned(), here.get(*key)?.clone()))).collect();
     options.retain(|key, ours| target.mappings[key.as_str()] != *ours);
@@ -173,7 +175,8 @@ fn lacking(here: &Value, there: &Value) -> Map<String, Value> {
 fn changed(here: &Value, copied: &Value, there: &Value) -> Map<String, Value> {
     let mut fields = Map::new();
     for (name, theirs) in there.as_object().into_iter().flatten() {
-        let (ours, before) = (&here[name], &copied[name]);
+        let ours = &here[name];
+        let before = &copied[name];
         let (Some(now), Some(then), Some(parameters)) = (ours.as_object(), before.as_object(), theirs.as_object()) else { continue };
         let mut update = parameters.clone();
         for key in now.keys().chain(then.keys()).filter(|key| !NOT_COMPARED.contains(&key.as_str()) && ours[*key] != before[*key]) {
@@ -200,7 +203,8 @@ fn changed(here: &Value, copied: &Value, there: &Value) -> Map<String, Value> {
 /// Sends only the fields that the target lacks, which is safe at any time.
 #[tandem_common::boxed]
 pub(crate) async fn send_new_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
-    let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
+    let target = Target::describe(connection, &push.target).await?;
+    let here = mapping.to_json();
     put_fields(connection, push, &here, &target).await?;
     Ok(())
 }
@@ -223,7 +227,8 @@ mod tests {
     #[test]
     fn a_field_of_another_type_is_named_and_no_part_of_a_mapping() {
         let mapping = |kind: &str| json!({"properties": {"a": {"properties": {"n": {"type": kind}}}}});
-        let (long, keyword) = (mapping("long"), mapping("keyword"));
+        let long = mapping("long");
+        let keyword = mapping("keyword");
         assert!(is_part(&json!({}), &long) && !is_part(&long, &json!({})) && !is_part(&keyword, &long));
         assert!(other_type("", &long, &long).is_none());
         assert!(other_type("", &long, &keyword).unwrap().to_string().contains("[a.n] is [long] here and [keyword] there"));

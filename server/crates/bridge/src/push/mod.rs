@@ -277,7 +277,8 @@ pub(crate) async fn release(services: &CcrServices, context: &Context, index: &s
 
 async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, mut push: Push) -> Result<()> {
     if push.has_lost_history {
-        let (name, reason) = (&index.name, push.paused.unwrap_or_default());
+        let name = &index.name;
+        let reason = push.paused.unwrap_or_default();
         return Err(Error::illegal_argument(format!("the push of [{name}] cannot go on: {reason}; delete it, and push to a new index")));
     }
     let connection = Connection::guarded(services, &push.alias)?;

@@ -32,7 +32,8 @@ impl Overview {
 /// Returns the pushes of the indices that the caller may see.
 #[tandem_common::boxed]
 pub async fn overview(services: &CcrServices, context: &Context) -> Vec<Overview> {
-    let (state, context) = (services.cluster.state(), Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() });
+    let state = services.cluster.state();
+    let context = Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
     let mut asked = Vec::new();
     for (uuid, push) in &state.pushes {
         if let Some(index) = state.index_by_uuid(uuid).filter(|index| roles::shown(services, &context)(&index.name)) {

@@ -62,7 +62,9 @@ async fn push_shard(services: CcrServices, key: ShardKey, push: Arc<Push>) {
         bytes_max: usize::MAX,
         snapshot_documents: 0,
     };
-    let (services, key, push) = (&services, &key, &*push);
+    let services = &services;
+    let key = &key;
+    let push = &*push;
     let note = |error: &Error| drop(services.memory::<PushMemory>().0.lock().insert(key.clone(), error.to_string()));
     let pause = |error: Error| async move {
         let paused = Push { paused: Some(error.to_string()), ..push.clone() };
@@ -75,7 +77,8 @@ async fn push_shard(services: CcrServices, key: ShardKey, push: Arc<Push>) {
 /// Returns where the push of a shard stands. A new primary may not have been told of the lease; it then begins again, which is safe.
 pub(super) fn position(primary: &IndexShard, push: &Push, number: u32) -> FeedPosition {
     let start = push.starts.get(number as usize).copied().unwrap_or_default();
-    let (position, lineage) = (shard::leased(primary, LEASE).unwrap_or(start), primary.history().lineage);
+    let position = shard::leased(primary, LEASE).unwrap_or(start);
+    let lineage = primary.history().lineage;
     // What the index has taken from its target between the lease and the promotion is not sent back.
     let own = lineage.forks.iter().map(|fork| fork.fork.next()).find(|own| push.is_back && own.0 >= start.next);
     own.filter(|own| own.0 > position.next).map_or(position, |own| shard::position_at(&lineage, own))
@@ -179,7 +182,8 @@ impl Task {
     /// Stores what a data stream has taken of the snapshot, so that its writes can be counted. The epoch stays, so that no task ends.
     #[tandem_common::boxed]
     async fn store_snapshot_documents(&self) -> Result<()> {
-        let (state, (uuid, number)) = (self.services.cluster.state(), &self.key);
+        let state = self.services.cluster.state();
+        let (uuid, number) = &self.key;
         let is_wanted = self.push.target_stream.is_some();
         let Some(present) = state.pushes.get(uuid).filter(|present| is_wanted && present.epoch == self.push.epoch) else { return Ok(()) };
         let mut push = Push::clone(present);
@@ -200,7 +204,8 @@ impl Task {
     /// Checks that the target is the same index, and has no more operations than the push can have sent. All before `from` is settled.
     #[tandem_common::boxed]
     async fn check_target(&mut self, connection: &Connection, primary: &IndexShard, from: FeedPosition) -> Result<()> {
-        let (push, number) = (&mut self.push, self.key.1);
+        let push = &mut self.push;
+        let number = self.key.1;
         let there = match target::max_seq_nos(connection, &push.target, &push.target_uuid).await {
             // A closed index has no statistics.
             Err(error) if error.is_status() && error.class() == ErrorClass::Invalid => {

@@ -26,7 +26,8 @@ pub(super) fn check_settings(index: &mut Translated) {
 pub(super) fn check_source(index: &mut Translated, accepts_filtered: bool) {
     let source = index.mappings["_source"].clone();
     let has_entries = |list: &Value| list.as_array().is_some_and(|list| !list.is_empty());
-    let (subject, is_filtered) = ("mapping option [_source]", has_entries(&source["includes"]) || has_entries(&source["excludes"]));
+    let subject = "mapping option [_source]";
+    let is_filtered = has_entries(&source["includes"]) || has_entries(&source["excludes"]);
     if source["enabled"] == false || source["mode"] == "disabled" {
         index.note(Verdict::Refused, subject, "it is disabled, so searches do not return the documents");
     } else if is_filtered && accepts_filtered {

@@ -66,7 +66,8 @@ impl Note {
 
     /// Creates the note for something that the validation has refused, with the innermost cause.
     pub fn refused(subject: impl Into<String>, error: &Error) -> Self {
-        let (outer, inner) = (error.to_string(), std::iter::successors(Some(error), |error| error.cause()).last().map(Error::to_string));
+        let outer = error.to_string();
+        let inner = std::iter::successors(Some(error), |error| error.cause()).last().map(Error::to_string);
         let reason =
             inner.filter(|inner| !outer.contains(inner.as_str())).map_or_else(|| outer.clone(), |inner| format!("{outer}: {inner}"));
         Self::new(Verdict::Refused, subject, reason)

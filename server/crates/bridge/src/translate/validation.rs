@@ -72,7 +72,8 @@ pub fn check_analysis(index: &mut Translated) {
 
 /// Returns the settings without the components of analysis that cannot be built, and notes those.
 fn usable_components(settings: &Settings, notes: &mut Vec<Note>) -> Settings {
-    let (mut usable, mut waiting) = (Settings::new(), BTreeMap::<String, Settings>::new());
+    let mut usable = Settings::new();
+    let mut waiting = BTreeMap::<String, Settings>::new();
     for (key, value) in settings.iter() {
         let mut parts = key.strip_prefix(INDEX_ANALYSIS.prefix()).unwrap_or_default().split('.');
         match parts.next().zip(parts.next()) {
@@ -82,7 +83,8 @@ fn usable_components(settings: &Settings, notes: &mut Vec<Note>) -> Settings {
     }
     // A component may need others, so those that fail are tried again as long as any succeeds.
     loop {
-        let (count, mut refused) = (waiting.len(), Vec::new());
+        let count = waiting.len();
+        let mut refused = Vec::new();
         waiting.retain(|subject, component| {
             budget::tick();
             let mut tried = usable.clone();

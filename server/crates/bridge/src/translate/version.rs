@@ -27,7 +27,8 @@ impl ServerVersion {
     /// Reads the answer of `GET /`.
     pub fn from_root(root: &Value) -> Option<Self> {
         let mut numbers = root["version"]["number"].as_str()?.split(['.', '-']).map(str::parse::<u32>);
-        let (major, minor) = (numbers.next()?.ok()?, numbers.next()?.ok()?);
+        let major = numbers.next()?.ok()?;
+        let minor = numbers.next()?.ok()?;
         let product =
             if root["version"]["distribution"] == "opensearch" || major < 5 { Product::OpenSearch } else { Product::Elasticsearch };
         Some(Self { product, major, minor })

@@ -19,7 +19,9 @@ pub(super) struct Check {
 
 impl Check {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (patient, path, body) = (api.within(WORK_WAIT_MAX), format!("{API}/_check"), to_json(self));
+        let patient = api.within(WORK_WAIT_MAX);
+        let path = format!("{API}/_check");
+        let body = to_json(self);
         let report: ArchiveCheckJson = progress::during("checking", patient.request("POST", &path, Some(&body))).await?;
         let row = |shard: &ArchiveCheckedShardJson| {
             let tone = if shard.result == CheckResult::Equal { Tone::Plain } else { Tone::Bad };
@@ -32,7 +34,8 @@ impl Check {
         page.gap();
         let has_passed = report.passed;
         if has_passed {
-            let (shards, documents) = (counted(report.shards.into(), "shard"), counted(report.documents, "document"));
+            let shards = counted(report.shards.into(), "shard");
+            let documents = counted(report.documents, "document");
             let took = millis(report.took_millis);
             page.toned(
                 Tone::Good,

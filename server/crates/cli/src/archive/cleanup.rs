@@ -9,8 +9,8 @@ use crate::progress;
 use crate::words::{counted, parse_name};
 use std::process::ExitCode;
 use tandem_api::archive::ArchiveRemovedJson;
-use tandem_common::units::format_bytes;
 use tandem_common::Result;
+use tandem_common::units::format_bytes;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Expire {

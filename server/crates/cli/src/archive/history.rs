@@ -160,7 +160,8 @@ fn table(found: &TimelinesJson) -> Page {
             vec![id, cluster_name, state.to_owned(), time(from_millis), time(to_millis), key_id, documents.to_owned(), parent, cause],
         )
     };
-    let (rows, mut page): (Vec<_>, _) = (found.timelines.iter().map(row).collect(), Page::default());
+    let rows: Vec<_> = found.timelines.iter().map(row).collect();
+    let mut page = Page::default();
     page.table(&["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "KEY", "DOCUMENTS", "AFTER", "BY"], &rows);
     found.problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
     page

@@ -210,7 +210,8 @@ impl Restore {
 
     /// Shows the plan, and returns it once it is confirmed; `None` after a dry run.
     async fn confirm(&self, api: &Api, repository: &str, mut body: Value, output: Output) -> Result<Option<RestorePlanJson>> {
-        let (patient, dry_run) = (api.within(WORK_WAIT_MAX), format!("{}/_restore?dry_run=true", path_of(repository)));
+        let patient = api.within(WORK_WAIT_MAX);
+        let dry_run = format!("{}/_restore?dry_run=true", path_of(repository));
         let first = progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await;
         let answer: RestoreJson = match first {
             Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
@@ -275,9 +276,11 @@ fn plan(planned: &RestorePlanJson) -> Plan {
     };
     plan.subject.table(&["DEFINITION", "NAME", "ACTION"], &definitions.iter().map(definition).collect::<Vec<_>>());
     let what = if planned.whole_cluster { "the whole cluster" } else { "these" };
-    let (indices, definitions) = (counted(indices.len() as u64, "index"), counted(definitions.len() as u64, "definition"));
+    let indices = counted(indices.len() as u64, "index");
+    let definitions = counted(definitions.len() as u64, "definition");
     plan.steps.push(format!("Restore {what} to {at}: {indices} and {definitions}."));
-    let (bytes, operations) = (format_bytes(planned.bytes), counted(planned.operations, "operation"));
+    let bytes = format_bytes(planned.bytes);
+    let operations = counted(planned.operations, "operation");
     plan.steps.push(format!("Copy {bytes} and replay {operations}, in about {}.", millis(planned.estimated_millis)));
     if planned.indices.len() > 1 {
         plan.steps.push("Take the indices in the order above. Each serves searches and writes as soon as it is whole.".to_owned());

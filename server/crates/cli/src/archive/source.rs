@@ -44,7 +44,8 @@ impl Source {
         if let Some(name) = find(&known, &wanted) {
             return Ok(Registered { name: name.to_owned(), is_new: false });
         }
-        let (mut name, mut number) = (NAME.to_owned(), 1);
+        let mut name = NAME.to_owned();
+        let mut number = 1;
         while known.get(&name).is_some() {
             number += 1;
             name = format!("{NAME}-{number}");

@@ -209,7 +209,8 @@ impl Starting {
     }
 
     pub(crate) fn add_outcome(&self, status: &ArchiveStatusJson, page: &mut Page) {
-        let (repository, problems) = (&self.request.repository, reasons(status));
+        let repository = &self.request.repository;
+        let problems = reasons(status);
         if problems.is_empty() {
             page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", self.after.interval));
             page.line(&reach(status));

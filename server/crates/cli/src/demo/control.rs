@@ -72,7 +72,8 @@ async fn exchange(mut socket: TcpStream, demo: &Demo<'_>) -> io::Result<()> {
 }
 
 fn malformed(reason: &str) -> Vec<u8> {
-    let (body, headers) = (failure(&Error::illegal_argument(reason)), HEADERS.map(|(name, value)| format!("{name}: {value}\r\n")));
+    let body = failure(&Error::illegal_argument(reason));
+    let headers = HEADERS.map(|(name, value)| format!("{name}: {value}\r\n"));
     format!("HTTP/1.1 400 Bad Request\r\ncontent-length: {}\r\n{}\r\n{body}", body.len(), headers.concat()).into_bytes()
 }
 

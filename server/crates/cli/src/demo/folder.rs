@@ -127,7 +127,8 @@ impl Folder {
         if !self.is_marked() {
             return Ok(false);
         }
-        let (_lock, is_own) = (self.claim()?, self.notes()["made_folder"] == true);
+        let _lock = self.claim()?;
+        let is_own = self.notes()["made_folder"] == true;
         for (node, name) in NODES.iter().enumerate() {
             fs::remove_folder(&self.path.join(name))?;
             fs::remove_file_if_exists(&self.log(node))?;

@@ -211,7 +211,8 @@ async fn start_in_background(arguments: &Arguments, folder: &Folder, settings: &
 
 /// Installs handlers for Ctrl-C, SIGTERM and SIGHUP at once. The returned future resolves at the first of these signals.
 fn stop_signal() -> Result<impl Future<Output = ()>> {
-    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
     let mut hangup = signal(SignalKind::hangup())?;
     Ok(async move {
         tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {}, _ = hangup.recv() => {} }
@@ -228,7 +229,8 @@ async fn end(folder: &Folder, removes_data: bool, output: Output) -> Result<()> 
             return Err(Error::Timeout { reason: format!("the demo, process {pid}, has not ended; its nodes end when it is killed") });
         }
     }
-    let (is_removed, path) = (removes_data && folder.clean()?, folder.path().display());
+    let is_removed = removes_data && folder.clean()?;
+    let path = folder.path().display();
     let line = match (running.is_some(), is_removed) {
         (true, true) => format!("The demo is stopped, and its data in {path} is removed."),
         (true, false) => format!("The demo is stopped. Its data stays in {path}."),

@@ -91,7 +91,8 @@ impl<'a> Nodes<'a> {
 
     /// Paths are relative to the folder, in which the node runs.
     fn settings(&self, node: usize) -> Vec<String> {
-        let (cluster, ports) = (node / 3, self.ports);
+        let cluster = node / 3;
+        let ports = self.ports;
         let urls: Vec<String> = (0..self.count).map(|node| ports.url(node)).collect();
         let membership = match node {
             WITNESS => vec![format!("cluster.name={}", NODES[node]), "node.roles=cluster_manager".to_owned()],

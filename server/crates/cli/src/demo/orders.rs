@@ -54,7 +54,8 @@ const BUSY: [u64; 24] = [2, 1, 1, 1, 1, 2, 3, 5, 6, 7, 7, 8, 9, 8, 7, 6, 6, 7, 9
 
 /// The body that creates the index.
 pub(super) fn definition() -> Value {
-    let (keyword, money) = (json!({"type": "keyword"}), json!({"type": "double"}));
+    let keyword = json!({"type": "keyword"});
+    let money = json!({"type": "double"});
     json!({
         "settings": {"index.number_of_shards": 2, "index.number_of_replicas": 1},
         "mappings": {"properties": {
@@ -78,7 +79,8 @@ pub(super) fn fresh(count: u64, now_millis: i64) -> String {
 }
 
 fn order(millis: i64, status: &str) -> Value {
-    let ((product, category, cents), quantity) = (pick(&PRODUCTS), pick(&[1u64, 1, 2, 3, 4]));
+    let (product, category, cents) = pick(&PRODUCTS);
+    let quantity = pick(&[1u64, 1, 2, 3, 4]);
     let mut order = json!({
         "@timestamp": iso_time(millis), "product": product, "category": category, "quantity": quantity,
         "price": cents as f64 / 100.0, "total": (cents * quantity) as f64 / 100.0, "status": status,

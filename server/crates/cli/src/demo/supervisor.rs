@@ -76,7 +76,8 @@ impl Demo<'_> {
             json!({"name": NODES[node], "url": self.ports.url(node), "running": pid.is_some(), "pid": pid})
         };
         let cluster = |cluster: usize| {
-            let (url, nodes) = (self.ports.url(nodes_of(cluster).start), nodes_of(cluster).map(node).collect::<Value>());
+            let url = self.ports.url(nodes_of(cluster).start);
+            let nodes = nodes_of(cluster).map(node).collect::<Value>();
             json!({"name": CLUSTERS[cluster], "url": url, "seeds": self.ports.seeds(cluster), "nodes": nodes})
         };
         // The follower serves the page, so that it can be reloaded while the leader is down.
@@ -117,7 +118,8 @@ impl Demo<'_> {
     /// keeps the existing state, including any promotion.
     async fn prepare(&self, sample: u64) -> Result<()> {
         let is_first = self.folder.notes()["loaded"] != true;
-        let (east, west) = (self.api(0), self.api(1));
+        let east = self.api(0);
+        let west = self.api(1);
         let leader = async {
             self.wait_for(nodes_of(0)).await;
             if is_first { load(&east, sample).await } else { Ok(()) }

@@ -53,7 +53,8 @@ impl Writer {
 
     /// Writes a few orders at a time, until the limit is reached.
     pub(super) async fn trickle(&self, demo: &Demo<'_>) {
-        let (began, mut offered) = (clock::now(), 0);
+        let began = clock::now();
+        let mut offered = 0;
         while offered < TRICKLE_MAX {
             let phase = (clock::now() - began).as_secs_f64() / WAVE.as_secs_f64() * std::f64::consts::TAU;
             let count = (2.5 + 2.5 * phase.sin()).round() as u64 + rng::below(2);
@@ -119,7 +120,9 @@ mod tests {
 
     #[test]
     fn writes_go_to_the_cluster_that_was_promoted_last() {
-        let (leads, follows, down) = (Some(false), Some(true), None);
+        let leads = Some(false);
+        let follows = Some(true);
+        let down = None;
         let story = [
             ([leads, follows], 0),
             ([down, follows], 0),
@@ -134,7 +137,8 @@ mod tests {
             // A complete switchover between two polls.
             ([follows, leads], 1),
         ];
-        let (mut leader, mut followed) = (0, [false; 2]);
+        let mut leader = 0;
+        let mut followed = [false; 2];
         for (at, (seen, expected)) in story.into_iter().enumerate() {
             (leader, followed) = next_leader(leader, followed, seen);
             assert_eq!(leader, expected, "step {at}");

@@ -9,7 +9,7 @@ pub(crate) use status::add_headline;
 use crate::api::Api;
 use crate::output::Output;
 use crate::plan::Consent;
-use crate::replication::{Lost, PairRejoin, Drill, Undelete};
+use crate::replication::{Drill, Lost, PairRejoin, Undelete};
 use crate::target::Target;
 use crate::words::parse_time;
 use operation::Operator;

@@ -32,7 +32,9 @@ pub(super) struct Indices {
 impl Indices {
     pub(super) async fn behind(api: &Api, index: &str) -> Self {
         let read = async |what: &str| api.get(&format!("/{index}/{what}")).await.unwrap_or_default();
-        let (mappings, settings, aliases) = (read("_mapping").await, read("_settings?flat_settings=true").await, read("_alias").await);
+        let mappings = read("_mapping").await;
+        let settings = read("_settings?flat_settings=true").await;
+        let aliases = read("_alias").await;
         let setting = |key: &str| entries(&settings).map(|(_, found)| text(&found["settings"][key]).to_owned()).collect::<Vec<_>>();
         let is_stream =
             entries(&mappings).any(|(name, found)| name != index && found["mappings"]["_data_stream_timestamp"]["enabled"] == true);

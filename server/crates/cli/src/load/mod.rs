@@ -127,7 +127,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         return Ok(code);
     }
     sender.journal.remove();
-    let (mut page, took) = (Page::default(), seconds((clock::now() - began).as_secs_f64().ceil()));
+    let mut page = Page::default();
+    let took = seconds((clock::now() - began).as_secs_f64().ceil());
     page.line(&format!("{} loaded into {} in {took}", counted(sender.loaded(), "row"), arguments.index));
     sender.describe_replacements(&mut page);
     if let Some(count @ 1..) = malformed {
@@ -162,7 +163,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 
 /// Returns the mapping of the index if it exists. Refuses the name of a file, which is what `tandem load *.csv` passes.
 async fn existing_mapping(api: &Api, index: &str, arguments: &Arguments) -> Result<Option<Value>> {
-    let (name, path) = (&arguments.index, Path::new(&arguments.index));
+    let name = &arguments.index;
+    let path = Path::new(&arguments.index);
     let is_like_the_files = path.extension().is_some() && arguments.files.iter().any(|file| file.extension() == path.extension());
     match destination::existing_mapping(api, index).await {
         // A script may have a file with the name of its index.
@@ -172,10 +174,13 @@ async fn existing_mapping(api: &Api, index: &str, arguments: &Arguments) -> Resu
 }
 
 fn survey(sources: &[Source], arguments: &Arguments, mapping: &Value) -> Result<Vec<Survey>> {
-    let (mut progress, total, mut done) = (Progress::new("reading"), sources.iter().map(Source::length).sum(), 0);
+    let mut progress = Progress::new("reading");
+    let total = sources.iter().map(Source::length).sum();
+    let mut done = 0;
     let mut surveys: Vec<Survey> = Vec::new();
     for source in sources {
-        let (mut survey, mut chunks) = (Survey::new(source.name().to_owned(), mapping), source.chunks()?);
+        let mut survey = Survey::new(source.name().to_owned(), mapping);
+        let mut chunks = source.chunks()?;
         limits::bound_survey(arguments.max_memory, source.name());
         if let Some(previous) = surveys.last_mut() {
             survey.continue_after(previous);
@@ -271,7 +276,9 @@ fn ended_early(error: &Error, api: &Api, arguments: &Arguments, sender: &mut Sen
 }
 
 async fn load_all(sources: &[Source], conversions: Vec<Conversion>, options: &Options, sender: &mut Sender<'_>) -> Result<()> {
-    let (mut progress, total, mut done) = (Progress::new("loading"), sources.iter().map(Source::length).sum(), 0);
+    let mut progress = Progress::new("loading");
+    let total = sources.iter().map(Source::length).sum();
+    let mut done = 0;
     for (source, conversion) in sources.iter().zip(conversions) {
         let mut report = |position| progress.update(Unit::Bytes, done + position, total);
         load(source, conversion, options, sender, &mut report).await?;
@@ -288,7 +295,8 @@ async fn load(
     sender: &mut Sender<'_>,
     report: &mut dyn FnMut(u64),
 ) -> Result<()> {
-    let (mut reading, mut batch): ((Chunks, Conversion, Options), _) = ((source.chunks()?, conversion, options.clone()), Batch::default());
+    let mut reading: (Chunks, Conversion, Options) = (source.chunks()?, conversion, options.clone());
+    let mut batch = Batch::default();
     loop {
         let position = reading.0.position();
         let converting = blocking::run(move || {

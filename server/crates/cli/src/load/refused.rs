@@ -105,7 +105,8 @@ pub(super) fn check_path(path: &Path, inputs: &[PathBuf]) -> Result<()> {
 
 /// Escapes the signs that would begin a formula if a line of JSON were opened as CSV. They occur only in strings, so its value stays.
 fn without_formulas(json: &str) -> String {
-    let (mut safe, mut begins_cell) = (String::with_capacity(json.len()), false);
+    let mut safe = String::with_capacity(json.len());
+    let mut begins_cell = false;
     for letter in json.chars() {
         if begins_cell && FORMULA_SIGNS.contains(letter) {
             safe.push_str(&format!("\\u{:04x}", u32::from(letter)));

@@ -141,7 +141,8 @@ impl<'a> Sender<'a> {
             indexing.for_each(|item| item.bulk.replace_range(..INDEX_ACTION.len(), r#"{"create":"#));
         }
         let batch = items.first().zip(items.last()).map(|(first, last)| format!("lines {} to {} of {source}", first.line, last.line));
-        let (mut parts, mut pauses) = (vec![items], 0);
+        let mut parts = vec![items];
+        let mut pauses = 0;
         while let Some(part) = parts.pop() {
             let (Some(first), Some(last)) = (part.first(), part.last()) else { continue };
             let lines = format!("lines {} to {} of {source}", first.line, last.line);
@@ -194,7 +195,8 @@ impl<'a> Sender<'a> {
             return;
         }
         let path = format!("/{}/_search?search_pipeline=_none&allow_partial_search_results=false", self.index);
-        let (ids, mut present) = (items.iter().filter_map(|item| item.row_id.as_deref()).collect::<Vec<_>>(), HashSet::new());
+        let ids = items.iter().filter_map(|item| item.row_id.as_deref()).collect::<Vec<_>>();
+        let mut present = HashSet::new();
         for part in ids.chunks(IDS_PER_SEARCH) {
             let query = Value::from_iter([("ids", Value::from_iter([("values", part)]))]);
             let search = Value::from_iter([("query", query), ("size", IDS_PER_SEARCH.into()), ("_source", false.into())]);
@@ -221,8 +223,12 @@ impl<'a> Sender<'a> {
         refusals: &mut Vec<Refusal>,
         parts: &mut Vec<Vec<Item>>,
     ) -> Result<Vec<Item>> {
-        let (outcomes, mut again) = (outcomes_of(response, items.len())?, Vec::new());
-        let (mut busy, mut added, mut changed, mut failure) = (Vec::new(), Vec::new(), Vec::new(), None);
+        let outcomes = outcomes_of(response, items.len())?;
+        let mut again = Vec::new();
+        let mut busy = Vec::new();
+        let mut added = Vec::new();
+        let mut changed = Vec::new();
+        let mut failure = None;
         for (mut item, outcome) in items.into_iter().zip(outcomes) {
             // A pipeline may have given the row another id.
             if item.row_id.is_some() && item.row_id == outcome.id && outcome.status == 409 {
@@ -266,7 +272,8 @@ impl<'a> Sender<'a> {
 
     /// Returns where a row has been written, for the journal.
     fn write_of(&self, item: &Item, outcome: &Outcome) -> Option<(Key, Version)> {
-        let (index, version) = (outcome.index.clone()?, (outcome.primary_term?, outcome.seq_no?));
+        let index = outcome.index.clone()?;
+        let version = (outcome.primary_term?, outcome.seq_no?);
         let action = item.bulk.lines().next().filter(|action| action.contains("routing"));
         let action: Value = action.and_then(|action| serde_json::from_str(action).ok()).unwrap_or_default();
         let own = answer::entries(&action).find_map(|(_, metadata)| metadata.get("routing").filter(|routing| !routing.is_null()));

@@ -45,7 +45,8 @@ impl Source {
     /// Reads the file from its beginning. What has been appended since it was opened is left out.
     pub(super) fn chunks(&self) -> Result<Chunks> {
         let open = || {
-            let (mut file, mut magic) = (self.file.try_clone()?, [0; 2]);
+            let mut file = self.file.try_clone()?;
+            let mut magic = [0; 2];
             file.rewind()?;
             file.read_at(&mut magic, 0)?;
             let bytes = file.try_clone()?.take(self.length);

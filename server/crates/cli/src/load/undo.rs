@@ -33,7 +33,8 @@ struct History {
 
 impl History {
     fn read(path: &Path) -> Result<Self> {
-        let (mut history, mut sending) = (Self::default(), None);
+        let mut history = Self::default();
+        let mut sending = None;
         for entry in journal::read(path)? {
             match entry? {
                 Entry::Began { index, uuids, created } => {
@@ -75,7 +76,8 @@ struct Undone {
 }
 
 pub(super) async fn run(api: &Api, name: &str, path: &Path, consent: &Consent, output: Output) -> Result<ExitCode> {
-    let (history, index) = (History::read(path)?, segment(name));
+    let history = History::read(path)?;
+    let index = segment(name);
     if history.index.as_deref() != Some(name) {
         return Err(Error::illegal_argument(format!("{} is not the journal of a load into [{name}]", path.display())));
     }
@@ -84,7 +86,8 @@ pub(super) async fn run(api: &Api, name: &str, path: &Path, consent: &Consent, o
     if !exists || !(history.uuids.is_empty() || history.uuids.iter().any(|uuid| uuids.contains(uuid))) {
         return Err(Error::illegal_argument(format!("the index [{name}] that was loaded into is not at {}", api.url())));
     }
-    let (mut total, mut undone) = (0, Undone { not_restored: history.changed.len() as u64, ..Undone::default() });
+    let mut total = 0;
+    let mut undone = Undone { not_restored: history.changed.len() as u64, ..Undone::default() };
     for entry in journal::read(path)? {
         for (key, _) in history.additions(entry?) {
             total += 1;

@@ -17,7 +17,9 @@ const AT_ONCE: usize = 50;
 
 pub(super) async fn run(migration: &Migration, file: &Path) -> Result<ExitCode> {
     let bytes = fs::read(file)?;
-    let (mut searches, mut seen, mut unread) = (Vec::new(), BTreeSet::new(), Vec::new());
+    let mut searches = Vec::new();
+    let mut seen = BTreeSet::new();
+    let mut unread = Vec::new();
     for (number, line) in (1u64..).zip(String::from_utf8_lossy(&bytes).lines()).filter(|(_, line)| !line.trim().is_empty()) {
         match search_of(line) {
             // A slow log has a search once for each shard.
@@ -32,7 +34,8 @@ pub(super) async fn run(migration: &Migration, file: &Path) -> Result<ExitCode> 
             file.display()
         )));
     }
-    let (mut outcomes, mut progress) = (Vec::new(), Progress::new("Comparing"));
+    let mut outcomes = Vec::new();
+    let mut progress = Progress::new("Comparing");
     for some in searches.chunks(AT_ONCE) {
         progress.update(Unit::Things("searches"), outcomes.len() as u64, searches.len() as u64);
         let answer = migration.post("_compare", &json!({"searches": some.iter().map(|(_, search)| search).collect::<Vec<_>>()})).await?;

@@ -229,7 +229,8 @@ impl Migration {
     /// Returns a warning for each kind of thing that only the old cluster has. A plan of nothing lists them.
     async fn left_behind(&self) -> Vec<String> {
         let nothing = Value::from_iter(["indices", "definitions"].map(|key| (key, Value::Array(Vec::new()))));
-        let (api, path) = (self.api.within(LEFT_BEHIND_LIMIT), format!("{}/_plan", self.path()));
+        let api = self.api.within(LEFT_BEHIND_LIMIT);
+        let path = format!("{}/_plan", self.path());
         match api.call("POST", &path, Some(&nothing)).await {
             Ok(plan) => pages::left_behind(&plan).iter().map(|line| format!("Stays behind: {line}")).collect(),
             Err(error) => vec![format!("What stays behind is not known: {error}")],
@@ -261,7 +262,8 @@ impl Migration {
         }
         let mut status = self.post(step, body).await?;
         let path = format!("{}?wait_for_completion=true&timeout={}ms", self.path(), POLL_INTERVAL.as_millis());
-        let (mut progress, mut went_on) = (Progress::new(""), clock::now());
+        let mut progress = Progress::new("");
+        let mut went_on = clock::now();
         while status["settled"] != true && clock::now() < went_on + STUCK_LIMIT {
             progress.rename(status["detail"].as_str().unwrap_or_else(|| pages::phase(&status)));
             progress.tick();

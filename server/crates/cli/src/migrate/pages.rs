@@ -65,7 +65,8 @@ pub(super) fn plan(plan: &Value) -> Page {
 /// Returns a line for each kind of thing that a plan leaves in the old cluster.
 pub(super) fn left_behind(plan: &Value) -> Vec<String> {
     let line = |one: &Value| {
-        let (mut names, count) = (texts(&one["names"]), one["count"].as_u64().map_or_else(|| "not known".to_owned(), grouped));
+        let mut names = texts(&one["names"]);
+        let count = one["count"].as_u64().map_or_else(|| "not known".to_owned(), grouped);
         names.truncate(NAMES_MAX);
         let more = if number(&one["count"]) > names.len() as u64 { ", ..." } else { "" };
         let named = if names.is_empty() { String::new() } else { format!(" ({}{more})", names.join(", ")) };

@@ -22,8 +22,8 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
     let found = api.get(&format!("/_ingest/pipeline/{FENCE_RECORD}*")).await.or_else(null_if_missing)?;
     let mut records: Vec<(String, FenceRecord)> =
         entries(&found).filter_map(|(id, pipeline)| Some((id.to_owned(), FenceRecord::from_pipeline(pipeline)?))).collect();
-    let (ids, fences_names): (Vec<String>, bool) =
-        (records.iter().map(|(id, _)| id.clone()).collect(), records.iter().any(|(_, record)| record.fences_names));
+    let ids: Vec<String> = records.iter().map(|(id, _)| id.clone()).collect();
+    let fences_names: bool = records.iter().any(|(_, record)| record.fences_names);
     if records.is_empty() && name_fence::standing(&settings(api, fences_names).await?)?.is_empty() {
         return Err(Error::ResourceNotFound { reason: format!("{} keeps no record of a fence; is it the old cluster?", api.url()) });
     }
@@ -123,7 +123,8 @@ fn null_if_missing(error: Error) -> Result<Value> {
 
 /// Lifts the fence of the indices of one record. Returns whether its template is known to be gone.
 async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<bool> {
-    let (path, record) = (format!("/_ingest/pipeline/{}", segment(id)), FenceRecord { is_lifted: true, ..record });
+    let path = format!("/_ingest/pipeline/{}", segment(id));
+    let record = FenceRecord { is_lifted: true, ..record };
     put(api, &path, &record.to_pipeline()).await?;
     let is_template_gone = delete_template(api, id).await?;
     for (name, fenced) in &record.indices {
@@ -136,7 +137,8 @@ async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<bool> {
 async fn restore(api: &Api, name: &str, fenced: &FencedIndex) -> Result<()> {
     let path = format!("/{}/_settings", segment(name));
     let shown = api.get(&format!("{path}?flat_settings=true")).await.or_else(null_if_missing)?;
-    let (present, mut changes) = (&shown[name]["settings"], fenced.settings.clone());
+    let present = &shown[name]["settings"];
+    let mut changes = fenced.settings.clone();
     changes.retain(|key, value| present[key.as_str()] != *value);
     // An index that was being created has no UUID in the record.
     let is_same = present["index.uuid"].as_str().is_some_and(|uuid| fenced.uuid.is_empty() || uuid == fenced.uuid);

@@ -99,7 +99,9 @@ impl Clusters {
     /// # Errors
     /// As [`Target::resolve`].
     pub(super) fn resolve(&self) -> Result<Vec<Cluster>> {
-        let (leader, standby, witness) = (Some(&self.leader), self.standby.as_ref(), self.witness.as_ref());
+        let leader = Some(&self.leader);
+        let standby = self.standby.as_ref();
+        let witness = self.witness.as_ref();
         let each = [
             (leader, &self.leader_data, &self.leader_cacert, &self.leader_user, &self.leader_password_file, &self.leader_seeds),
             (standby, &self.standby_data, &self.standby_cacert, &self.standby_user, &self.standby_password_file, &self.standby_seeds),

@@ -272,7 +272,8 @@ async fn left_undone(clusters: &[Cluster], choices: &Choices) -> Result<Vec<Stri
 
 impl Outcome<'_> {
     fn page(&self) -> Page {
-        let (Self { leader, standby, .. }, mut page) = (self, Page::default());
+        let Self { leader, standby, .. } = self;
+        let mut page = Page::default();
         if !self.protected {
             page.toned(Tone::Bad, &format!("{leader} is not protected yet."));
             self.problems.iter().for_each(|problem| page.line(&format!("  {problem}")));

@@ -27,7 +27,8 @@ const READINESS_INTERVAL: Duration = Duration::from_millis(500);
 /// # Errors
 /// One that names every cluster which does not.
 pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<IntroductionJson>> {
-    let (mut found, mut failures) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut failures = Vec::new();
     for (cluster, role) in clusters.iter().zip(NAMED_AS) {
         match cluster.api.read::<IntroductionJson>(PATH).await {
             Ok(mut introduction) => {

@@ -61,7 +61,8 @@ pub(super) struct Stop {
 
 impl Pause {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
+        let mut outcomes = Outcomes::default();
+        let (followers, groups) = self.selection.choose(api, self.group.as_deref()).await?;
         let running = outcomes.skip(&followers, |follower| follower.state == ReplicationState::Paused, "was paused already");
         let body = self.reason.as_ref().map_or_else(|| json!({}), |reason| json!({"reason": reason}));
         outcomes.call(api, "POST", "_pause", &with_same_body(&running, &body), "is paused").await;
@@ -84,7 +85,8 @@ impl Pause {
 
 impl Resume {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
+        let mut outcomes = Outcomes::default();
+        let (followers, groups) = self.selection.choose(api, self.group.as_deref()).await?;
         let paused = outcomes.skip(&followers, |follower| !follower.is_halted(), "was not paused");
         let (groups, running): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(|group| group.is_halted());
         running.iter().for_each(|group| outcomes.unchanged(&key_of(group), "was not paused"));
@@ -106,7 +108,8 @@ impl Resume {
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);
         }
-        let (body, mut members) = (json!({"force_resume": self.force}), Vec::new());
+        let body = json!({"force_resume": self.force});
+        let mut members = Vec::new();
         for group in groups {
             if let Some(response) = outcomes.call_group::<ResumedJson>(api, group, "_resume", &body, "is resumed").await {
                 let mut still_paused = response.still_paused.unwrap_or_default();
@@ -215,7 +218,8 @@ impl Outcomes {
 
     /// Calls `verb` for each index with its body. Returns the indices for which that has succeeded.
     pub(super) async fn call<'a>(&mut self, api: &Api, method: &str, verb: &str, calls: &[(&'a str, Value)], result: &str) -> Vec<&'a str> {
-        let (mut progress, mut succeeded) = (Progress::new(verb.trim_start_matches('_')), Vec::new());
+        let mut progress = Progress::new(verb.trim_start_matches('_'));
+        let mut succeeded = Vec::new();
         for (at, some) in calls.chunks(AT_ONCE).enumerate() {
             progress.update(Unit::Things("indices"), (at * AT_ONCE) as u64, calls.len() as u64);
             let paths: Vec<String> = some.iter().map(|(index, _)| path_of(index, verb)).collect();
@@ -258,15 +262,13 @@ impl Outcomes {
 
     /// Each failure as `index: reason`.
     fn failures(&self) -> Vec<String> {
-        self.indices
-            .iter()
-            .filter_map(|(index, outcome)| Some(format!("{}: {}", subject_of(index), outcome["error"].as_str()?)))
-            .collect()
+        self.indices.iter().filter_map(|(index, outcome)| Some(format!("{}: {}", subject_of(index), outcome["error"].as_str()?))).collect()
     }
 
     /// Prints a line for each index. The exit code is 1 if any has failed.
     pub(super) fn print(&self, output: Output) -> ExitCode {
-        let (mut page, failures) = (Page::default(), self.failures());
+        let mut page = Page::default();
+        let failures = self.failures();
         for (index, result) in self.indices.iter().filter_map(|(index, outcome)| Some((index, outcome["result"].as_str()?))) {
             page.line(&format!("{} {result}", subject_of(index)));
         }

@@ -202,10 +202,15 @@ impl Definition {
         // Putting a group that is led here would reverse its direction.
         if is_led {
             let rejoin = api.command(&format!("replication rejoin --group {}", quoted(name)));
-            return Err(Error::illegal_argument(format!("this cluster leads {}, and can edit only --alone-after. Edit it on its follower; or follow it: {rejoin}", named_group_as("the group", name))));
+            return Err(Error::illegal_argument(format!(
+                "this cluster leads {}, and can edit only --alone-after. Edit it on its follower; or follow it: {rejoin}",
+                named_group_as("the group", name)
+            )));
         }
         if !edits && before.is_some() {
-            return Err(Error::AlreadyExists { reason: format!("{} exists; `replication group edit` changes it", named_group_as("the group", name)) });
+            return Err(Error::AlreadyExists {
+                reason: format!("{} exists; `replication group edit` changes it", named_group_as("the group", name)),
+            });
         }
         let old_body = match &response {
             Some(body) => decode::<EditableGroup>(&path(name), body)?.definition,
@@ -234,7 +239,8 @@ impl Definition {
     }
 
     async fn set_alone_after(&self, api: &Api, limit: &str, output: Output) -> Result<()> {
-        let (name, body) = (&self.name, json!({"alone_after": limit}));
+        let name = &self.name;
+        let body = json!({"alone_after": limit});
         let effect =
             if limit == "-1" { "waits for its follower".to_owned() } else { format!("goes on without its follower after {limit}") };
         let mut plan = Plan { fields: json!({"group": name, "definition": body}), ..Plan::default() };

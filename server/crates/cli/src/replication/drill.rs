@@ -98,13 +98,15 @@ impl Terms {
 
 impl Drill {
     pub(crate) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (report_path, schedule_path) =
-            (|id: &str| format!("{API}/_rehearsals/{}", segment(id)), |group: &str| Group::path(group, "_rehearsal/_schedule"));
+        let report_path = |id: &str| format!("{API}/_rehearsals/{}", segment(id));
+        let schedule_path = |group: &str| Group::path(group, "_rehearsal/_schedule");
         match self {
             Drill::Start(terms) => {
-                let (patient, path) = (api.within(terms.open_within + RESPONSE_MARGIN), Group::path(terms.group.name(), "_rehearsal"));
+                let patient = api.within(terms.open_within + RESPONSE_MARGIN);
+                let path = Group::path(terms.group.name(), "_rehearsal");
                 let opened = patient.request("POST", &path, Some(&terms.body())).await?;
-                let (mut page, end) = (report(&opened), api.command(&terms.group.end_command()));
+                let mut page = report(&opened);
+                let end = api.command(&terms.group.end_command());
                 page.gap();
                 page.line(&format!("Point the test application at the names that begin with {}. Afterwards: {end}", terms.prefix));
                 page.toned(
@@ -126,16 +128,11 @@ impl Drill {
                 output.print(&one, &report(&one));
                 return Ok(trouble_if(has_trouble(&one)));
             }
-            Drill::Forget { id } => {
-                output.print_line(&api.call("DELETE", &report_path(id), None).await?, "The report is deleted.")
-            }
+            Drill::Forget { id } => output.print_line(&api.call("DELETE", &report_path(id), None).await?, "The report is deleted."),
             Drill::Schedule { terms, cron, timezone } => {
                 let mut body = terms.body();
                 body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
-                output.print_line(
-                    &api.call("PUT", &schedule_path(terms.group.name()), Some(&body)).await?,
-                    "The schedule is set.",
-                );
+                output.print_line(&api.call("PUT", &schedule_path(terms.group.name()), Some(&body)).await?, "The schedule is set.");
             }
             Drill::Unschedule(group) => {
                 output.print_line(&api.call("DELETE", &schedule_path(group.name()), None).await?, "The schedule is deleted.");
@@ -163,7 +160,8 @@ fn overview(all: &DrillsJson) -> Page {
         let cells = vec![one.id.clone(), one.group.clone(), one.prefix.clone(), one.status.to_string(), one.started_at.clone(), ended_at];
         (if has_trouble(one) { Tone::Warning } else { Tone::Plain }, cells)
     };
-    let (rows, mut page): (Vec<_>, _) = (all.drills.iter().map(row).collect(), Page::default());
+    let rows: Vec<_> = all.drills.iter().map(row).collect();
+    let mut page = Page::default();
     if rows.is_empty() {
         page.line("There has been no drill.");
     } else {

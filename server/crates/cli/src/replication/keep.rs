@@ -18,7 +18,9 @@ pub(super) struct Keep {
 impl Keep {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let root = api.get("/").await?;
-        let (name, url, mut subject) = (text(&root["cluster_name"]), api.url(), Page::default());
+        let name = text(&root["cluster_name"]);
+        let url = api.url();
+        let mut subject = Page::default();
         subject.line(&format!("The cluster {name} at {url}"));
         let steps = vec![
             format!("Make the voters listen to this {name}, and to no other cluster that has run beside it with its identity."),

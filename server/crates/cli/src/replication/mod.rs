@@ -3,6 +3,7 @@
 mod change;
 mod define;
 mod deleted;
+mod drill;
 mod follower;
 mod group;
 pub(crate) mod health;
@@ -13,7 +14,6 @@ pub(crate) mod overview;
 mod promote;
 mod promotions;
 mod readiness;
-mod drill;
 mod retired;
 mod side;
 mod start;
@@ -22,9 +22,9 @@ mod undelete;
 mod wait;
 mod watch;
 
+pub(crate) use drill::Drill;
 pub(crate) use lost::Lost;
 pub(crate) use readiness::readiness_lines;
-pub(crate) use drill::Drill;
 pub(crate) use switch::PairRejoin;
 pub(crate) use tandem_api::overview::{Follower, Group, Overview};
 pub(crate) use undelete::Undelete;
@@ -138,11 +138,15 @@ impl Selection {
         if let Some(name) = group {
             let group = Group::named(api, name).await?;
             if !group.is_followed() {
-                return Err(Error::illegal_argument(format!("this cluster leads {}; is --url that of the follower cluster?", named_group_as("the group", name))));
+                return Err(Error::illegal_argument(format!(
+                    "this cluster leads {}; is --url that of the follower cluster?",
+                    named_group_as("the group", name)
+                )));
             }
             return Ok((Vec::new(), vec![group]));
         }
-        let (mut followers, patterns) = (Follower::all(api).await?, self.patterns());
+        let mut followers = Follower::all(api).await?;
+        let patterns = self.patterns();
         let mut groups = if self.all { Group::fetch_each(api, &Group::definitions(api).await?).await? } else { Vec::new() };
         groups.retain(Group::is_followed);
         if groups.is_empty() {

@@ -81,7 +81,8 @@ pub(super) async fn watch(api: &Api, here: &str, mut operation: OperationJson, o
     // An operation that had nothing to do has no id.
     let Some(id) = &operation.id else { return Ok(operation) };
     let path = format!("{API}/_operations/{}?wait_for_completion=true&timeout={}ms", segment(id), POLL_INTERVAL.as_millis());
-    let (mut told, mut progress) = (0, None::<Progress>);
+    let mut told = 0;
+    let mut progress = None::<Progress>;
     loop {
         let steps = &operation.steps;
         while let Some(step) = steps.get(told).filter(|step| step.state == OperationState::Done) {

@@ -171,7 +171,8 @@ fn point_in_time_plan(dry_run: &GroupPromotionJson, is_partial: bool) -> Result<
 
 /// Calls `_promote` with explicit index names, so that only the indices in the plan are promoted.
 async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<PromotionJson> {
-    let (path, body) = (format!("{API}/_promote?drain_timeout={}ms", drain_timeout.as_millis()), json!({"indices": indices}));
+    let path = format!("{API}/_promote?drain_timeout={}ms", drain_timeout.as_millis());
+    let body = json!({"indices": indices});
     progress::during("promoting", api.within(ANSWER_WAIT_MAX).request("POST", &path, Some(&body))).await
 }
 
@@ -191,7 +192,8 @@ fn plan(followers: &[Follower], voting: &[&str], drain_timeout: Duration) -> Pla
     };
     let connected = those(|follower| follower.state == ReplicationState::Syncing && !follower.is_disconnected());
     if !connected.is_empty() {
-        let (leader, limit) = (aliases(&connected), units::format_time(drain_timeout));
+        let leader = aliases(&connected);
+        let limit = units::format_time(drain_timeout);
         plan.steps.push(format!("Take what {leader} still has, for up to {limit}."));
         if !connected.iter().all(is_fenced) {
             plan.warnings.push(format!("{leader} answers. Stop its writers first: what it takes from now on will not arrive here."));

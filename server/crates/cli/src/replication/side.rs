@@ -29,14 +29,16 @@ impl Side {
     /// Finds the connection to the other cluster by its name or addresses. One that followers use is preferred. `option` is the
     /// one that names a connection instead.
     pub(super) async fn alias_of(&self, other: &Side, option: &str) -> Result<String> {
-        let (remotes, addresses, followers) =
-            (self.api.get("/_remote/info").await?, other.addresses().await, Follower::all(&self.api).await?);
+        let remotes = self.api.get("/_remote/info").await?;
+        let addresses = other.addresses().await;
+        let followers = Follower::all(&self.api).await?;
         let is_its = |address: &&str| addresses.iter().any(|own| own == address);
         let fits = |(alias, remote): &(&str, &Value)| *alias == other.name || remote::addresses(remote).iter().any(is_its);
         let found: Vec<&str> = entries(&remotes).filter(fits).map(|(alias, _)| alias).collect();
         let in_use = found.iter().find(|alias| followers.iter().any(|follower| follower.alias() == **alias));
         in_use.or(found.first()).map(|alias| (*alias).to_owned()).ok_or_else(|| {
-            let (here, there) = (&self.name, &other.name);
+            let here = &self.name;
+            let there = &other.name;
             let add = self.api.command(&format!(
                 "remote add {} {}",
                 quoted(there),

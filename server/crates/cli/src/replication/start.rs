@@ -56,7 +56,8 @@ impl Start {
             return Ok(ExitCode::SUCCESS);
         }
 
-        let (mut outcomes, result) = (Outcomes::default(), format!("follows {}", self.from));
+        let mut outcomes = Outcomes::default();
+        let result = format!("follows {}", self.from);
         let mut wanted: Vec<String> = Vec::new();
         for follower in before.iter().filter(|follower| self.is_same(follower)) {
             outcomes.unchanged(&follower.index, &format!("{result} already"));
@@ -134,7 +135,8 @@ impl Start {
             }
         };
         // The server ends the task after `plugins.replication.follower.bulk_poll_timeout`.
-        let (path, mut progress) = (format!("{API}/_task_status/{}", segment(&task.task_id)), Progress::new("start"));
+        let path = format!("{API}/_task_status/{}", segment(&task.task_id));
+        let mut progress = Progress::new("start");
         let deadline = clock::now() + self.patience.timeout;
         let mut status: BulkTaskJson = api.poll_as(&path).await?;
         while status.num_pending > 0 {

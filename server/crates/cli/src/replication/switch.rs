@@ -222,7 +222,9 @@ impl Part {
         interruption: Option<&mut Interruption>,
         output: Output,
     ) -> Result<(Value, Page)> {
-        let (Clusters { here, there }, planned, mut page) = (clusters, &self.planned, Page::default());
+        let Clusters { here, there } = clusters;
+        let planned = &self.planned;
+        let mut page = Page::default();
         let api = &here.api;
         let leader = &planned.peer.cluster_name;
         if let Some(there) = there
@@ -264,7 +266,8 @@ impl Part {
         });
         followers.iter().for_each(|follower| follower::add_dropped(&mut page, follower));
         Box::pin(super::lost::add_reminder(api, &mut page)).await;
-        let (resync, followers) = (resync_json(&operation), follower::statuses(&followers));
+        let resync = resync_json(&operation);
+        let followers = follower::statuses(&followers);
         let json =
             json!({"indices": names, "resync": resync, "promotion": operation.promotion, "followers": followers, "operation": operation});
         Ok((json, page))

@@ -57,11 +57,13 @@ impl Status {
 
     /// Polls until standard output is closed. After the first successful poll, errors are shown and polling continues.
     async fn watch(&self, api: &Api, output: Output) -> Result<()> {
-        let (terminal, mut drawn) = (Term::stdout(), 0);
+        let terminal = Term::stdout();
+        let mut drawn = 0;
         let mut before: Option<(Instant, Vec<Follower>)> = None;
         loop {
             let found = self.fetch_overview(api).await;
-            let (now, time) = (clock::now(), units::iso_time(clock::wall_millis()));
+            let now = clock::now();
+            let time = units::iso_time(clock::wall_millis());
             let mut screen = Page::default();
             screen.line(&format!("{time}  {}", api.url()));
             screen.gap();

@@ -168,7 +168,8 @@ async fn body(arguments: &Arguments) -> Result<Vec<u8>> {
     let names_stdin = arguments.stdin.is_some() || arguments.body_file.as_deref() == Some(Path::new("-"));
     let names_file = arguments.body_file.is_some() || arguments.gzip_file.is_some();
     let from_stdin = names_stdin || (!names_file && piped_body::is_piped(arguments).await?);
-    let (plain, gzipped) = (arguments.body_file.clone(), arguments.gzip_file.clone());
+    let plain = arguments.body_file.clone();
+    let gzipped = arguments.gzip_file.clone();
     blocking::run(move || {
         if from_stdin {
             let mut bytes = Vec::new();

@@ -16,7 +16,10 @@ pub(super) enum Translated {
 }
 
 pub(super) fn translate(options: &[String]) -> Result<Translated> {
-    let (mut verb, mut host, mut port, mut words) = ("import", "localhost", "9200", Vec::new());
+    let mut verb = "import";
+    let mut host = "localhost";
+    let mut port = "9200";
+    let mut words = Vec::new();
     let mut options = options.iter().map(String::as_str);
     while let Some(option) = options.next() {
         if WITHOUT_EFFECT.contains(&option) || option == "--accept-red-cluster" {

@@ -145,7 +145,8 @@ impl Export {
         if chosen.is_empty() {
             return Err(Error::illegal_argument("--type must name what to export, such as internalusers or roles"));
         }
-        let (mut written, mut page) = (Vec::new(), Page::default());
+        let mut written = Vec::new();
+        let mut page = Page::default();
         for (kind, path) in chosen {
             write_secret(&path, files::to_yaml(kind, &contents[kind])?.as_bytes())?;
             let path = path.display().to_string();

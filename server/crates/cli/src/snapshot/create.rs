@@ -43,7 +43,8 @@ impl Create {
         if name.starts_with('<') {
             return Err(Error::illegal_argument("a name with date math could not be found again; leave it out to get the time"));
         }
-        let (path, shown) = (path_of(&self.repository, &name), format!("{}/{name}", self.repository));
+        let path = path_of(&self.repository, &name);
+        let shown = format!("{}/{name}", self.repository);
         let mut body = json!({"include_global_state": !self.no_global_state, "partial": self.partial});
         if let Some(indices) = &self.indices {
             body["indices"] = indices.as_str().into();
@@ -60,7 +61,8 @@ impl Create {
         }
         let (snapshot, status) = wait(api, &path, &shown).await?;
         let state = text(&snapshot["state"]);
-        let (indices, took) = (counted(items(&snapshot["indices"]).len() as u64, "index"), millis(number(&snapshot["duration_in_millis"])));
+        let indices = counted(items(&snapshot["indices"]).len() as u64, "index");
+        let took = millis(number(&snapshot["duration_in_millis"]));
         let sizes = [number(&status["stats"]["total"]["size_in_bytes"]), copied(&status).0].map(units::format_bytes);
         let sizes = if status.is_null() { String::new() } else { format!(", {}, of which {} were copied", sizes[0], sizes[1]) };
         let mut page = Page::default();
@@ -89,7 +91,8 @@ async fn warn_if_archive_is_encrypted(api: &Api, repository: &str) {
 
 /// Waits for the snapshot to finish. Returns it, and its entry of `_status` if available.
 async fn wait(api: &Api, path: &str, shown: &str) -> Result<(Value, Value)> {
-    let (mut progress, deadline) = (Progress::new(shown), clock::now() + WORK_WAIT_MAX);
+    let mut progress = Progress::new(shown);
+    let deadline = clock::now() + WORK_WAIT_MAX;
     while clock::now() < deadline {
         let snapshot = api.poll(path).await?["snapshots"][0].clone();
         // `_status` may fail: it needs its own permission, and is rejected for a snapshot with very many shards.

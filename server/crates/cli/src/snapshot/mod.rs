@@ -118,7 +118,9 @@ fn add_table(page: &mut Page, repositories: &Map<String, Value>) {
     let mut rows = Vec::new();
     for (repository, snapshots) in repositories {
         for snapshot in items(snapshots) {
-            let (name, state, started) = (text(&snapshot["snapshot"]), text(&snapshot["state"]), text(&snapshot["start_time"]));
+            let name = text(&snapshot["snapshot"]);
+            let state = text(&snapshot["state"]);
+            let started = text(&snapshot["start_time"]);
             let started = started.split_once('.').map_or_else(|| started.to_owned(), |(time, _)| format!("{time}Z"));
             let took = if state == "IN_PROGRESS" { String::new() } else { millis(number(&snapshot["duration_in_millis"])) };
             let indices = grouped(items(&snapshot["indices"]).len() as u64);
@@ -157,12 +159,15 @@ fn copied(status: &Value) -> (u64, u64) {
 
 async fn status(api: &Api, names: [&Option<String>; 2], output: Output) -> Result<()> {
     let names: String = names.into_iter().flatten().map(|name| format!("/{}", segment(name))).collect();
-    let (response, mut page) = (api.get(&format!("/_snapshot{names}/_status")).await?, Page::default());
+    let response = api.get(&format!("/_snapshot{names}/_status")).await?;
+    let mut page = Page::default();
     for snapshot in items(&response["snapshots"]) {
-        let (state, (done, total)) = (text(&snapshot["state"]), copied(snapshot));
+        let state = text(&snapshot["state"]);
+        let (done, total) = copied(snapshot);
         let rate = if done < total { snapshot["stats"]["bytes_per_second"].as_f64() } else { None };
-        let (repository, name, summary) =
-            (text(&snapshot["repository"]), text(&snapshot["snapshot"]), progress::summary(Unit::Bytes, done, total, rate));
+        let repository = text(&snapshot["repository"]);
+        let name = text(&snapshot["snapshot"]);
+        let summary = progress::summary(Unit::Bytes, done, total, rate);
         page.gap();
         page.toned(tone(state), &format!("{repository}/{name}: {}, copied {summary}", state.to_lowercase()));
         let row = |(index, status): (&str, &Value)| {

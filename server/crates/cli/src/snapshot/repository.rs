@@ -100,7 +100,8 @@ pub(crate) fn definition(location: &str, further: &[(String, String)]) -> Value 
 
 fn page(repositories: &Value) -> Page {
     let row = |(name, repository): (&str, &Value)| {
-        let (kind, setting) = (text(&repository["type"]), |key: &str| text(&repository["settings"][key]).to_owned());
+        let kind = text(&repository["type"]);
+        let setting = |key: &str| text(&repository["settings"][key]).to_owned();
         let location = match kind {
             "s3" => format!("s3://{}/{}", setting("bucket"), setting("base_path")),
             "gcs" => format!("gs://{}/{}", setting("bucket"), setting("base_path")),
@@ -111,7 +112,8 @@ fn page(repositories: &Value) -> Page {
         let access = if kind == "url" || setting("readonly") == "true" { "read-only" } else { "writable" };
         (Tone::Plain, vec![name.to_owned(), kind.to_owned(), access.to_owned(), location])
     };
-    let (rows, mut page): (Vec<_>, _) = (entries(repositories).map(row).collect(), Page::default());
+    let rows: Vec<_> = entries(repositories).map(row).collect();
+    let mut page = Page::default();
     page.table(&["REPOSITORY", "TYPE", "ACCESS", "LOCATION"], &rows);
     if rows.is_empty() {
         page.line("There are no repositories. To register one: tandem snapshot repositories add NAME LOCATION");

@@ -86,7 +86,8 @@ impl Restore {
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);
         }
-        let (restore, body) = (format!("{path}/_restore?wait_for_completion={}", !self.no_wait), self.body()?);
+        let restore = format!("{path}/_restore?wait_for_completion={}", !self.no_wait);
+        let body = self.body()?;
         let patient = api.within(WORK_WAIT_MAX);
         let response = tokio::select! {
             response = patient.send("POST", &restore, body.to_string().into_bytes()) => response.map_err(with_option)?,
@@ -94,7 +95,8 @@ impl Restore {
         };
         let warnings = response.warnings();
         let response: Value = tandem_api::client::decode(&restore, &response.body)?;
-        let (mut page, failed) = (Page::default(), number(&response["snapshot"]["shards"]["failed"]));
+        let mut page = Page::default();
+        let failed = number(&response["snapshot"]["shards"]["failed"]);
         if response["snapshot"].is_null() {
             page.line(&format!("the restore has begun; to see how far it is: {}", api.command("cat recovery")));
         } else if failed > 0 {
@@ -119,7 +121,8 @@ impl Restore {
         if included.is_empty() {
             included.push("*");
         }
-        let (rule, mut targets) = (self.rule(), Vec::new());
+        let rule = self.rule();
+        let mut targets = Vec::new();
         for index in indices {
             let by_stream = |part: &str| split_backing_name(index).filter(|(stream, _)| pattern::matches(part, stream));
             let fits = |part: &str| by_stream(part).is_some() || pattern::matches(part, index);
@@ -144,7 +147,8 @@ impl Restore {
         };
         let those =
             |closed: bool| targets.iter().map(|(_, name)| name.as_str()).filter(|name| is_closed(name) == Some(closed)).collect::<Vec<_>>();
-        let (open, closed) = (those(false), those(true));
+        let open = those(false);
+        let closed = those(true);
         if !open.is_empty() {
             let reason =
                 format!("open indices are in the way: {}. Restore beside them with --prefix, or close or delete them", listed(&open));

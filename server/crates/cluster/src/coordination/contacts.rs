@@ -84,7 +84,8 @@ impl Contacts {
 
     /// Logs [`Self::not_discovered`]: immediately if no host responds or something else is awaited, and then periodically.
     pub(super) fn warn(&self) {
-        let (now, mut warned) = (clock::now(), self.warned.lock());
+        let now = clock::now();
+        let mut warned = self.warned.lock();
         let awaited = self.awaited.lock().clone();
         let has_changed =
             now >= self.started + START_GRACE && awaited.is_some() && warned.as_ref().is_none_or(|(_, told)| *told != awaited);

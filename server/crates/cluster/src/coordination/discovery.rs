@@ -92,7 +92,8 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
 
 /// Resolves when this process has become a member, or learns of a cluster manager that it did not know.
 async fn await_join_or_new_manager(service: &ClusterService) {
-    let (mut states, mut changes) = (service.watch(), service.raft.changes());
+    let mut states = service.watch();
+    let mut changes = service.raft.changes();
     let known = service.raft.leader();
     loop {
         // Mark as seen before checking, so that a change between the check and the wait is not missed.

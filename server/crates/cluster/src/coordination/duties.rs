@@ -25,7 +25,8 @@ const ACTION: Action = Action("internal:cluster/coordination/duties");
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("cluster-manager-duties", async move {
-        let (mut states, mut changes) = (service.watch(), service.raft.changes());
+        let mut states = service.watch();
+        let mut changes = service.raft.changes();
         let mut retry = None;
         loop {
             states.borrow_and_update();
@@ -80,7 +81,8 @@ async fn check_duties(service: &ClusterService, retry: &mut Option<(u64, NextRet
         service.submit(&Context::background(ACTION), Command::Configure(Configure { configured })).await?;
     }
     retry.take_if(|(version, _)| *version != state.version);
-    let (now, next) = (clock::wall_millis(), retry.get_or_insert_with(|| (state.version, next_retry(&state))).1);
+    let now = clock::wall_millis();
+    let next = retry.get_or_insert_with(|| (state.version, next_retry(&state))).1;
     let is_over = |until: Option<i64>| until.is_some_and(|until| until <= now);
     let retry_failed = is_over(next.given_up_until);
     if retry_failed || next.is_stalled || is_over(next.delayed_until) {

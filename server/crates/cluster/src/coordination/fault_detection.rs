@@ -106,7 +106,8 @@ async fn await_failure(
 /// As [`ask`], for the whole timeout unless it is refused. The transport closes a silent connection after some seconds, and the next call
 /// may then fail at once, so one quick failure is no refusal.
 async fn probe(service: &ClusterService, address: &str, check: Check) -> Option<DiscoveryNode> {
-    let (began, mut quick_failures) = (clock::now(), 0);
+    let began = clock::now();
+    let mut quick_failures = 0;
     let time_left = || check.settings(service).timeout.saturating_sub(clock::now() - began);
     loop {
         let asked = clock::now();
@@ -133,7 +134,8 @@ pub(crate) async fn discover(service: &ClusterService, address: &str, limit: Dur
 
 /// Starts both directions of fault detection.
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
-    let (members, manager) = (service.clone(), service.clone());
+    let members = service.clone();
+    let manager = service.clone();
     let of_members = tasks.clone();
     tasks.spawn("watch-members", async move { watch_members(members, of_members).await });
     tasks.spawn("watch-cluster-manager", async move { watch_manager(manager).await });
@@ -142,7 +144,8 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 /// Runs one follower check per other member while this node is the cluster manager.
 async fn watch_members(service: ClusterService, tasks: Tasks) {
     let mut watched = Reconciler::new(&tasks, "watch-member");
-    let (mut states, mut changes) = (service.watch(), service.raft.changes());
+    let mut states = service.watch();
+    let mut changes = service.raft.changes();
     loop {
         let state = states.borrow_and_update().clone();
         changes.borrow_and_update();

@@ -93,7 +93,8 @@ pub(crate) fn ids_of(me: &Found, seeds: &[(Found, Vec<u64>)]) -> Vec<u64> {
 /// # Errors
 /// What the node waits for.
 pub(crate) fn voters_of_seeds(me: &Found, seeds: &[(Found, Vec<u64>)]) -> Result<BTreeMap<u64, String>, String> {
-    let (setting, ids) = (INITIAL_CLUSTER_MANAGER_NODES.key, ids_of(me, seeds));
+    let setting = INITIAL_CLUSTER_MANAGER_NODES.key;
+    let ids = ids_of(me, seeds);
     if seeds.is_empty() || seeds.iter().any(|(node, _)| node.initialized) {
         return Err(format!("[{setting}] is empty, so this node waits for an existing cluster"));
     }
@@ -124,7 +125,9 @@ mod tests {
     #[test]
     fn the_first_named_node_bootstraps_once_it_has_found_a_majority() {
         let initial = entries(["b", "a", "c"]);
-        let (a, b, c) = (node("a", 1, false), node("b", 2, false), node("c", 3, false));
+        let a = node("a", 1, false);
+        let b = node("b", 2, false);
+        let c = node("c", 3, false);
         assert!(bootstrap_voters(&a, &initial, &[]).unwrap_err().contains("name or address [b, c]"), "one of three is not enough");
         let voters = bootstrap_voters(&a, &initial, &[a.clone(), b.clone()]).unwrap();
         assert_eq!(voters.keys().copied().collect::<Vec<_>>(), [1, 2]);
@@ -135,7 +138,8 @@ mod tests {
 
     #[test]
     fn an_entry_may_be_an_address_that_fits_one_node() {
-        let (a, others) = (node("a", 1, false), [node("b", 2, false)]);
+        let a = node("a", 1, false);
+        let others = [node("b", 2, false)];
         assert_eq!(bootstrap_voters(&a, &entries(["10.0.0.1", "10.0.0.2:9301", "c"]), &others).unwrap().len(), 2);
         assert!(bootstrap_voters(&a, &entries(["10.0.0.1", "10.0.0.2:9300", "c"]), &others).is_err(), "another port");
         let twin = Found { address: "10.0.0.1:9302".into(), ..node("b", 2, false) };
@@ -144,7 +148,10 @@ mod tests {
 
     #[test]
     fn seed_hosts_alone_bootstrap_only_if_all_name_the_same_new_nodes() {
-        let (a, b, c, all) = (node("a", 1, false), node("b", 2, false), node("c", 3, false), vec![1, 2, 3]);
+        let a = node("a", 1, false);
+        let b = node("b", 2, false);
+        let c = node("c", 3, false);
+        let all = vec![1, 2, 3];
         let with = |of_c: &[u64]| [(b.clone(), all.clone()), (c.clone(), of_c.to_vec())];
         assert_eq!(voters_of_seeds(&a, &with(&all)).unwrap().len(), 3);
         assert!(voters_of_seeds(&a, &with(&[3, 4])).unwrap_err().contains("also on [c]"));

@@ -93,7 +93,8 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     tasks.spawn("cluster-manager-lease", async move {
         let mut notified = clock::now();
         loop {
-            let (sent, was_member) = (clock::now(), service.is_member());
+            let sent = clock::now();
+            let was_member = service.is_member();
             let pause = match clock::timeout(renew_timeout(&service), renew(&service)).await {
                 Some(Ok(())) => {
                     service.lease.extend(sent);

@@ -54,7 +54,8 @@ impl ClusterService {
 }
 
 async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>, counts: &(dyn Fn(&NodeId, &DiscoverResponse) -> bool + Sync)) -> bool {
-    let (configurations, (mut others, _)) = (service.raft.voting_configurations(), service.raft.members());
+    let configurations = service.raft.voting_configurations();
+    let (mut others, _) = service.raft.members();
     others.remove(&service.node.id.raft_id());
     let limit = PROBE_LIMIT + service.lateness.probe_allowance();
     let probe = |id| async move { fault_detection::discover(service, &service.address_of(id)?, limit).await };

@@ -36,7 +36,8 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
 /// Returns the addresses of the cluster managers that the peers name, except the one from which this node requests its lease.
 async fn other_managers(service: &ClusterService, config: &DiscoveryConfig) -> BTreeSet<String> {
     let responses: Vec<_> = probe_all(service, config).collect().await;
-    let (state, known) = (service.state(), service.manager_address().ok().flatten());
+    let state = service.state();
+    let known = service.manager_address().ok().flatten();
     responses
         .into_iter()
         .filter(|(_, response)| !is_another_cluster(&state.membership_id(), &response.cluster_uuid))

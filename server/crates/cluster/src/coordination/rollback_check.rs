@@ -25,7 +25,8 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     let (voters, _) = service.raft.members();
     // Entries that the node knows it has lost are no rollback.
     let lost = service.raft.lost_log_end();
-    let (remembered, cluster_uuid) = (service.raft.log_end_at_start().max(lost), service.state().membership_id().into_owned());
+    let remembered = service.raft.log_end_at_start().max(lost);
+    let cluster_uuid = service.state().membership_id().into_owned();
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let mut confirmed = None;
     let mut separated = None;
@@ -65,7 +66,8 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         }
         log::warn!(%forgotten, "this node joins anyway, as configured");
     }
-    let missing = missing.or(lost).map(if config.accept_old_metadata { MissingEntries::Admitted } else { MissingEntries::AwaitingSnapshot });
+    let missing =
+        missing.or(lost).map(if config.accept_old_metadata { MissingEntries::Admitted } else { MissingEntries::AwaitingSnapshot });
     service.raft.take_part(!managed, missing).await;
     Ok(())
 }

@@ -138,7 +138,8 @@ mod tests {
 
     #[test]
     fn voters_spread_over_zones_one_at_a_time_and_the_manager_keeps_its_vote() {
-        let (three, five) = (set(&[1, 2, 3]), set(&[1, 2, 3, 4, 5]));
+        let three = set(&[1, 2, 3]);
+        let five = set(&[1, 2, 3, 4, 5]);
         // (current, nodes, awareness, next); node 1 is the cluster manager
         let table = [
             (&five, "a a a b b c c", "zone", set(&[1, 3, 4, 5, 6])),
@@ -189,14 +190,16 @@ mod tests {
         for seed in 0..200_u64 {
             let mut draws = (1..).map(|number: u64| mix64((seed << 32) | number));
             let mut below = |bound: u64| draws.next().unwrap() % bound;
-            let (count, zones) = (3 + below(10), 2 + below(3));
+            let count = 3 + below(10);
+            let zones = 2 + below(3);
             let mut place = || Attributes::from([(ZONE.to_owned(), below(zones).to_string()), ("rack".to_owned(), below(4).to_string())]);
             let all: BTreeMap<u64, Attributes> = (0..count).map(|id| (id, place())).collect();
             let mut voters = set(&[0]);
             for round in 0..10 {
                 let mut live = all.clone();
                 live.retain(|_, _| below(4) > 0);
-                let (excluded, manager) = (below(2 * count), below(count));
+                let excluded = below(2 * count);
+                let manager = below(count);
                 let electorate = electorate(&live, if round < 5 { "zone" } else { "zone rack" }, &[excluded], manager);
                 voters = settle(&electorate, voters);
                 let present: BTreeSet<&String> = electorate.candidates().map(|id| &all[&id][ZONE]).collect();

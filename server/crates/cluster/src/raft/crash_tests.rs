@@ -44,8 +44,10 @@ async fn open(folder: &TempDir) -> Result<RaftNode> {
 
 /// Sends entries, commits them, and waits until they are applied.
 async fn append(node: &RaftNode, term: u64, indices: RangeInclusive<u64>) {
-    let (vote, last) = (Vote::new_committed(term, LEADER), *indices.end());
-    let (prev_log_id, entries) = (indices.start().checked_sub(1).map(id), indices.map(entry).collect());
+    let vote = Vote::new_committed(term, LEADER);
+    let last = *indices.end();
+    let prev_log_id = indices.start().checked_sub(1).map(id);
+    let entries = indices.map(entry).collect();
     let request = AppendEntriesRequest { vote, prev_log_id, entries, leader_commit: Some(id(last)) };
     assert!(node.raft.append_entries(request).await.unwrap().is_success());
     node.raft.wait(LIMIT).applied_index_at_least(Some(last), "applied").await.unwrap();
@@ -150,7 +152,11 @@ async fn a_log_that_was_purged_without_its_snapshot_keeps_its_vote_and_knows_its
         let (disk, folder) = recorded(purged_without_snapshot(written).await);
         open(&folder).await.unwrap().stop().await;
         after_each_crash(disk.replay(), async |node, _, what| {
-            assert_eq!((term_of(node).await, node.log_end_at_start(), node.lost_log_end()), (3, Some(id(kept).into()), Some(id(40).into())), "{what}");
+            assert_eq!(
+                (term_of(node).await, node.log_end_at_start(), node.lost_log_end()),
+                (3, Some(id(kept).into()), Some(id(40).into())),
+                "{what}"
+            );
         })
         .await;
     }

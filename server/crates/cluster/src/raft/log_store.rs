@@ -82,7 +82,9 @@ impl LogStore {
 
         // Replay the frames.
         let mut entries = BTreeMap::new();
-        let (mut purged, mut purged_early, mut committed) = (None, None, None);
+        let mut purged = None;
+        let mut purged_early = None;
+        let mut committed = None;
         // The older format keeps the last vote in a separate file.
         let mut vote = checked_file::read(&folder.join("vote"))?;
         let length = scan(&bytes, &path, |frame| match frame {
@@ -335,7 +337,8 @@ impl LogStore {
         let work = Arc::new(move |inner: &mut Inner| inner.repair().and_then(|()| work(inner)));
         let _io_guard = self.io_lock.write().await;
         retry_until_disk_works("the raft log", || {
-            let (inner, work) = (Arc::clone(&self.inner), Arc::clone(&work));
+            let inner = Arc::clone(&self.inner);
+            let work = Arc::clone(&work);
             self.syncs.run_ahead(move || work(&mut inner.lock()))
         })
         .await
@@ -498,7 +501,8 @@ mod tests {
     fn ci_the_vote_survives_any_single_bit_flip() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
-        let (before, vote) = (Vote::new(2, 7), Vote::new_committed(3, 7));
+        let before = Vote::new(2, 7);
+        let vote = Vote::new_committed(3, 7);
         let store = open(folder.path()).unwrap();
         store.inner.lock().save_vote(before).unwrap();
         let from = store.inner.lock().length;

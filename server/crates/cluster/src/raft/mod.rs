@@ -332,7 +332,9 @@ impl RaftNode {
     }
 
     fn has_lost_quorum(&self, metrics: &openraft::RaftMetrics<u64, BasicNode>) -> bool {
-        metrics.millis_since_quorum_ack.is_some_and(|millis| Duration::from_millis(millis) > self.participation.pacing.lock().quorum_timeout())
+        metrics
+            .millis_since_quorum_ack
+            .is_some_and(|millis| Duration::from_millis(millis) > self.participation.pacing.lock().quorum_timeout())
     }
 
     /// The raft leader, if one is known.
@@ -402,7 +404,10 @@ impl RaftNode {
 
     /// Stands for election now, unless this node still lacks entries that it acknowledged.
     pub(crate) async fn elect(&self) {
-        if self.participation.is_missing_entries() || self.participation.has_resigned() || self.participation.pacing.lock().is_election_running() {
+        if self.participation.is_missing_entries()
+            || self.participation.has_resigned()
+            || self.participation.pacing.lock().is_election_running()
+        {
             return;
         }
 
@@ -473,9 +478,7 @@ impl RaftNode {
         let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
         let response = match kind {
             RaftKind::Unspecified => return Err(Error::illegal_argument("an unknown message of Raft")),
-            RaftKind::Append => {
-                serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
-            }
+            RaftKind::Append => serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await),
             RaftKind::Vote => {
                 let request: VoteRequest<u64> = serde_json::from_slice(message).map_err(broken)?;
                 if !self.participation.may_vote_for(request.last_log_id.map(LogPosition::from)) {
@@ -488,7 +491,7 @@ impl RaftNode {
                 request.data = data;
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)
             }
-            };
+        };
 
         // The message may have brought the entries that this node was missing.
         let last_applied = self.raft.metrics().borrow().last_applied.map(LogPosition::from);

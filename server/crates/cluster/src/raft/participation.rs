@@ -164,7 +164,11 @@ mod tests {
         let position = |term, index| Some(LogPosition { term, leader: 1, index });
         let participation = Participation::silent();
         participation.activate(position(3, 20).map(MissingEntries::Admitted));
-        assert!(!participation.may_vote_for(None) && !participation.may_vote_for(position(3, 19)) && !participation.may_vote_for(position(2, 90)));
+        assert!(
+            !participation.may_vote_for(None)
+                && !participation.may_vote_for(position(3, 19))
+                && !participation.may_vote_for(position(2, 90))
+        );
         assert!(participation.may_vote_for(position(3, 20)) && participation.may_vote_for(position(4, 10)));
         assert!(!participation.note_log_end(position(3, 19)) && participation.is_missing_entries());
         assert!(participation.note_log_end(position(3, 20)) && !participation.is_missing_entries() && participation.may_vote_for(None));

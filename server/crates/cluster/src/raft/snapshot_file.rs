@@ -51,7 +51,8 @@ impl SnapshotFile {
     pub(super) async fn store(&self, last: Option<LogId<u64>>, bytes: &[u8]) -> Result<()> {
         let sealed = Arc::new(checked_file::seal(bytes));
         let write = || {
-            let (file, sealed) = (self.clone(), Arc::clone(&sealed));
+            let file = self.clone();
+            let sealed = Arc::clone(&sealed);
             blocking::run_in(Lane::Express, move || {
                 let _replacing = file.replacing.lock();
                 if last >= file.last() {

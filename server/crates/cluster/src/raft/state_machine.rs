@@ -328,8 +328,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_snapshot_that_was_begun_earlier_does_not_replace_an_installed_one() {
-        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (mut follower, mut leader) = (open(here.path()), open(there.path()));
+        let here = tempfile::tempdir().unwrap();
+        let there = tempfile::tempdir().unwrap();
+        let mut follower = open(here.path());
+        let mut leader = open(there.path());
         follower.apply([entry(1, EntryPayload::Blank)]).await.unwrap();
         leader.apply((1..10).map(|index| entry(index, EntryPayload::Blank))).await.unwrap();
         let mut older = follower.get_snapshot_builder().await;

@@ -79,7 +79,9 @@ async fn rehearse(command: Command, bytes: usize, state: Arc<ClusterState>) -> R
 fn warn_if_covered(state: &ClusterState, context: &Context, command: &Command) {
     let Some(index) = command.created_index() else { return };
     for group in state.groups.values().filter(|group| group.is_followed() && !group.options.standby && group.would_cover(state, index)) {
-        let (index, name, leader) = (&index.name, &group.name, &group.peer.name);
+        let index = &index.name;
+        let name = &group.name;
+        let leader = &group.peer.name;
         context.warnings.extend([format!("[{index}] is retired if [{leader}] creates that index: {} covers it", named_group(name))]);
     }
 }
@@ -190,7 +192,8 @@ fn stopping() -> Error {
 /// Waits for the changes of the next log entry. Returns `None` when the node stops.
 async fn next_batch(waiting: &mut mpsc::Receiver<Waiting>) -> Option<Vec<Waiting>> {
     let first = waiting.recv().await?;
-    let (mut bytes, mut batch) = (first.bytes, vec![first]);
+    let mut bytes = first.bytes;
+    let mut batch = vec![first];
     while bytes < CHUNK_BYTES
         && batch.len() < BATCH_MAX
         && let Ok(next) = waiting.try_recv()

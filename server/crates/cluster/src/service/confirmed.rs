@@ -155,7 +155,8 @@ fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members:
         let (_, part) = state.synchronous.parts_of(&index.uuid).find(|(key, _)| **key == group.peer.uuid)?;
         Some(part.state.holds_writes())
     };
-    let (mut deciding, mut own) = (members.to_vec(), None);
+    let mut deciding = members.to_vec();
+    let mut own = None;
     if members.iter().all(|member| holds_writes(member).is_none()) {
         deciding = after.members_of(group).into_iter().map(|index| (after, &**index)).collect();
         own = group.options.alone_after.limit.and_then(|_| own_limit(before, group, members));
@@ -209,7 +210,8 @@ impl Wait<'_> {
     /// A restored or resized index has documents that the follower has yet to copy. Until it has, it must not be an heir, unless
     /// the index has taken no write.
     async fn for_copies(&self, before: &ClusterState) -> Result<()> {
-        let (group, peer) = (self.group, &self.group.peer.uuid);
+        let group = self.group;
+        let peer = &self.group.peer.uuid;
         let has_copies = |now: &ClusterState| {
             self.names.iter().filter_map(|name| now.indices.get(*name)).all(|index| now.is_follower_complete(index, peer))
         };
@@ -239,7 +241,8 @@ impl Wait<'_> {
     /// # Errors
     /// The deadline of the request passes, or this cluster stops leading the group.
     async fn until(&self, limit: Option<Duration>, is_done: &(dyn Fn(&ClusterState) -> bool + Sync)) -> Result<bool> {
-        let (began, mut states) = (clock::now(), self.cluster.watch());
+        let began = clock::now();
+        let mut states = self.cluster.watch();
         loop {
             let state = Arc::clone(&states.borrow_and_update());
             self.names.iter().try_for_each(|name| self.cluster.check_still_holds_lead(name))?;
@@ -262,7 +265,9 @@ impl Wait<'_> {
     }
 
     fn unconfirmed(&self, state: &ClusterState) -> Error {
-        let (group, follower, timeout) = (&self.group.name, &self.group.peer.name, units::format_time(self.context.timeout));
+        let group = &self.group.name;
+        let follower = &self.group.peer.name;
+        let timeout = units::format_time(self.context.timeout);
         let part = state.groups.get(group).and_then(|group| group.awaited_metadata());
         let why = match self.names.iter().find(|name| part.is_some_and(|part| part.refused_indices().contains(**name))) {
             Some(name) => format!("cannot take the change of [{name}], for the reason in its status of {}", named_group(group)),

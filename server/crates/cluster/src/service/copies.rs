@@ -37,7 +37,8 @@ pub(crate) struct Origin {
 /// Opens Raft, under a new identity if the configuration names one that the folder does not have yet.
 pub(super) async fn open_raft(config: &ClusterConfig, peers: &Peers) -> Result<(RaftNode, Origin)> {
     let open = || RaftNode::open(&config.node.id, &config.folder, peers.clone(), RAFT_SNAPSHOT_ENTRIES.get(&config.settings));
-    let (mut raft, folder) = (open().await?, config.folder.clone());
+    let mut raft = open().await?;
+    let folder = config.folder.clone();
     let (mut identity, is_copied) = blocking::run(move || Ok((Identity::read(&folder)?, is_copied(&folder)?))).await?;
     let name = NEW_IDENTITY.text(&config.settings);
     if !name.is_empty() && name != identity.name {
@@ -51,7 +52,8 @@ pub(super) async fn open_raft(config: &ClusterConfig, peers: &Peers) -> Result<(
             true => Identity::of_copy(name, &original, raft.members().1.len()),
         };
         raft.stop().await;
-        let (folder, written) = (config.folder.clone(), identity.clone());
+        let folder = config.folder.clone();
+        let written = identity.clone();
         blocking::run(move || written.write(&folder)).await?;
         raft = open().await?;
         if let Some(uuid) = &identity.uuid {
@@ -76,7 +78,8 @@ pub fn has_new_identity(folder: &Path) -> Result<bool> {
 }
 
 fn is_copied(folder: &Path) -> Result<bool> {
-    let (noted, present) = (fs::read_if_exists(&folder.join(BIRTHMARK))?, fs::birthmark(folder)?);
+    let noted = fs::read_if_exists(&folder.join(BIRTHMARK))?;
+    let present = fs::birthmark(folder)?;
     Ok(noted.is_some_and(|noted| noted != present.as_bytes()))
 }
 
@@ -88,7 +91,8 @@ pub(super) fn start(service: &ClusterService, folder: PathBuf, tasks: &Tasks) {
             return;
         }
         let noted = blocking::run(move || {
-            let (path, present) = (folder.join(BIRTHMARK), fs::birthmark(&folder)?);
+            let path = folder.join(BIRTHMARK);
+            let present = fs::birthmark(&folder)?;
             if fs::read_if_exists(&path)?.is_none_or(|noted| noted != present.as_bytes()) {
                 fs::write_durably(&path, present.as_bytes())?;
             }

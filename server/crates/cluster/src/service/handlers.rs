@@ -70,7 +70,8 @@ impl ClusterService {
         self.peers.note_address(node.id.raft_id(), &node.transport_address);
         self.raft.add_member(node.id.raft_id(), &node.transport_address).await?;
         let cluster_uuid_if_new = tandem_common::ids::random_text_id();
-        let (incarnation, new_identity) = (self.new_incarnation().await?, self.origin.new_uuid.clone());
+        let incarnation = self.new_incarnation().await?;
+        let new_identity = self.origin.new_uuid.clone();
         let joined =
             NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart, incarnation, new_identity };
         let context = Context::background(Action("internal:cluster/coordination/join"));

@@ -78,7 +78,8 @@ impl ClusterService {
     /// # Errors
     /// The reason why this node does not hold the lead.
     pub fn lead_left(&self, candidacy: Candidacy<'_>) -> std::result::Result<Duration, Blocked> {
-        let (held, now) = (self.held(candidacy), clock::lease_now());
+        let held = self.held(candidacy);
+        let now = clock::lease_now();
         may_serve(candidacy, held, now)?;
         Ok(held.map_or(Duration::ZERO, |held| held.until.saturating_duration_since(now)))
     }
@@ -93,9 +94,7 @@ impl ClusterService {
         if self.wait_until(context, |state| !state.lead_over(index).is_some_and(is_in_sync)).await {
             return Ok(());
         }
-        Err(Error::Timeout {
-            reason: format!("the voters of the group of [{index}] have not stored its in-sync standbys in time"),
-        })
+        Err(Error::Timeout { reason: format!("the voters of the group of [{index}] have not stored its in-sync standbys in time") })
     }
 
     fn serves(&self, _state: &ClusterState, candidacy: Candidacy<'_>, _index: &str) -> Checked {
@@ -142,7 +141,8 @@ impl ClusterService {
     }
 
     async fn wait_while(&self, holds: &(dyn Fn() -> bool + Sync)) {
-        let (mut states, mut held) = (self.watch(), self.leads.held.subscribe());
+        let mut states = self.watch();
+        let mut held = self.leads.held.subscribe();
         while holds() {
             let changed = tokio::select! {
                 changed = states.changed() => changed,

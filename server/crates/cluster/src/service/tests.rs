@@ -52,9 +52,11 @@ async fn a_restart_keeps_every_committed_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_is_too_old_is_refused_with_the_way_out() {
-    let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
+    let folder = tempfile::tempdir().unwrap();
+    let tasks = Tasks::new();
     let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-    let (context, cluster_uuid) = (Context::background(Action("t")), service.state().cluster_uuid.clone());
+    let context = Context::background(Action("t"));
+    let cluster_uuid = service.state().cluster_uuid.clone();
     let old = DiscoveryNode { id: NodeId("n2".into()), feature_level: 12, ..service.local_node().clone() };
     let join = wire::JoinRequest { node: to_bytes(&old).unwrap(), ..service.join_request().unwrap() };
     let append = wire::RaftRequest { target: service.node.id.raft_id(), cluster_uuid, feature_level: 12, ..Default::default() };
@@ -67,7 +69,8 @@ async fn a_node_that_is_too_old_is_refused_with_the_way_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_stored_level_is_raised_before_a_node_is_a_member_even_if_another_stays_away() {
-    let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
+    let folder = tempfile::tempdir().unwrap();
+    let tasks = Tasks::new();
     let mut old = config(folder.path());
     old.node.feature_level = 10;
     let service = ClusterService::open(old.clone(), &tasks).await.unwrap();
@@ -76,7 +79,8 @@ async fn an_old_stored_level_is_raised_before_a_node_is_a_member_even_if_another
     let transport_address = silent.local_addr().unwrap().to_string();
     let absent = DiscoveryNode { id: NodeId("n2".into()), transport_address, ..old.node.clone() };
     for node in [old.node, absent] {
-        let (cluster_name, cluster_uuid_if_new) = ("c".to_owned(), "u".to_owned());
+        let cluster_name = "c".to_owned();
+        let cluster_uuid_if_new = "u".to_owned();
         let joined = NodeJoined { node, cluster_name, cluster_uuid_if_new, full_restart: false, incarnation: None, new_identity: None };
         service.submit(&Context::background(Action("t")), Command::NodeJoined(joined)).await.unwrap();
     }
@@ -114,9 +118,12 @@ async fn a_snapshot_replaces_the_log_entries_that_it_covers() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_state_can_be_read_while_a_publication_waits_for_a_watcher() {
-    let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
+    let folder = tempfile::tempdir().unwrap();
+    let tasks = Tasks::new();
     let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
-    let (reader, states, (borrowed, is_borrowed)) = (service.clone(), service.watch(), tokio::sync::oneshot::channel());
+    let reader = service.clone();
+    let states = service.watch();
+    let (borrowed, is_borrowed) = tokio::sync::oneshot::channel();
     let (read, has_read) = std::sync::mpsc::channel();
     let watcher = tandem_common::blocking::run(move || {
         let _held = states.borrow();

@@ -289,7 +289,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_large_message_waits_while_much_is_being_expanded() {
-        let (small, large) = (vec![7; 1_000], vec![7; 1 << 20]);
+        let small = vec![7; 1_000];
+        let large = vec![7; 1 << 20];
         let expanding = |content: &[u8]| Box::pin(expand(message(COMPRESSED, &frame_of(content)).into(), Budget::default()));
         let others = Reservation::new(&EXPANDING);
         others.grow(EXPANDING_BYTES_MAX + 1, u64::MAX).unwrap();

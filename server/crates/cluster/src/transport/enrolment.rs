@@ -19,7 +19,8 @@ type Client = EnrolmentClient;
 #[tandem_common::boxed]
 pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
     let channel = connect(address, None, Dialer::Enrolment(token.fingerprint.clone()), None).await?;
-    let (request, nobody) = (wire::EnrolRequest { secret: token.secret.clone() }, Identity::default());
+    let request = wire::EnrolRequest { secret: token.secret.clone() };
+    let nobody = Identity::default();
     let response =
         unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.enrol(request).await).await?;
     Authority::of(Issued { certificate: response.certificate, key: response.key })
@@ -31,7 +32,8 @@ pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
 /// The node cannot be reached, or does not invite.
 #[tandem_common::boxed]
 pub async fn invite(address: &str, request: wire::InviteRequest) -> Result<wire::InviteResponse> {
-    let (channel, nobody) = (connect(address, None, Dialer::Pairing(String::new()), None).await?, Identity::default());
+    let channel = connect(address, None, Dialer::Pairing(String::new()), None).await?;
+    let nobody = Identity::default();
     unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.invite(request).await).await
 }
 
@@ -41,6 +43,7 @@ pub async fn invite(address: &str, request: wire::InviteRequest) -> Result<wire:
 /// The node cannot be reached, or refuses the proof.
 #[tandem_common::boxed]
 pub async fn pair(address: &str, server_name: &str, request: wire::PairMessage) -> Result<wire::PairMessage> {
-    let (channel, nobody) = (connect(address, None, Dialer::Pairing(server_name.to_owned()), None).await?, Identity::default());
+    let channel = connect(address, None, Dialer::Pairing(server_name.to_owned()), None).await?;
+    let nobody = Identity::default();
     unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.pair(request).await).await
 }

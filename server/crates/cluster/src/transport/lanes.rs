@@ -36,7 +36,8 @@ impl Lanes {
     /// `first` also carries all short calls, and `round_trip` is that of its handshake. `counts` has the bytes of all the connections.
     pub(super) fn new(first: Channel, round_trip: Duration, counts: Arc<ByteCounts>, connect: Connect) -> Result<Self> {
         let streams = Mutex::new(vec![Arc::new(first)]);
-        let (window, silence) = (BulkWindow::new(round_trip), SilenceWatch::new(counts, round_trip));
+        let window = BulkWindow::new(round_trip);
+        let silence = SilenceWatch::new(counts, round_trip);
         Ok(Self { votes: connect()?, connect, streams, copies: Pool::default(), window, silence })
     }
 

@@ -154,7 +154,8 @@ impl Peers {
         };
         let members = state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.transport_address == address);
         let sessions: Vec<SessionId> = members.map(|node| node.session).collect();
-        let (key, identity) = ((address.to_owned(), purpose), inner.identity.clone());
+        let key = (address.to_owned(), purpose);
+        let identity = inner.identity.clone();
         if let Some((channel, _)) = inner.channels.get(&key).filter(|(_, known)| *known == sessions) {
             return Ok((channel.clone(), identity));
         }

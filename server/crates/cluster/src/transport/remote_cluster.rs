@@ -170,7 +170,8 @@ impl RemoteCluster {
     /// Tries the first addresses and logs the failures. Returns an error only if all are REST ports, which can never work.
     async fn test(self) -> Result<()> {
         const TESTED_MAX: usize = 32;
-        let (alias, addresses) = (&self.alias, &self.settings.addresses[..self.settings.addresses.len().min(TESTED_MAX)]);
+        let alias = &self.alias;
+        let addresses = &self.settings.addresses[..self.settings.addresses.len().min(TESTED_MAX)];
         let outcomes =
             tandem_common::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address, &self.counts)))).await;
         let mut rest_ports = Vec::new();

@@ -160,7 +160,8 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
             _ => continue,
         };
         if remote.mode != required {
-            let (required, configured) = (required.as_str().to_uppercase(), remote.mode.as_str().to_uppercase());
+            let required = required.as_str().to_uppercase();
+            let configured = remote.mode.as_str().to_uppercase();
             return Err(Error::illegal_argument(format!(
                 "Setting \"{key}\" cannot be used with the configured \"{PREFIX}{alias}.mode\" [required={required}, configured={configured}]"
             )));
@@ -176,7 +177,8 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
 pub fn check_rest_remotes(settings: &Settings, node: &Settings) -> Result<()> {
     for (key, _) in settings.iter().filter(|(_, value)| **value != SettingValue::Null) {
         let Some((alias, name)) = parts(key) else { continue };
-        let (urls, url_key) = (REST_URLS.explicit_for(alias, node).unwrap_or_default(), REST_URLS.key_for(alias));
+        let urls = REST_URLS.explicit_for(alias, node).unwrap_or_default();
+        let url_key = REST_URLS.key_for(alias);
         let says_rest = name == "mode" && settings.text(key).is_some_and(|text| text.eq_ignore_ascii_case(REST_MODE));
         // The other modes have no node settings for one alias.
         let is_of_rest = says_rest || find(key).is_some_and(|setting| setting.scope == SettingScope::Node && setting.key.contains('*'));

@@ -59,7 +59,8 @@ impl Account {
 
     /// Checks that the request may hold what it has, and `more`.
     pub(super) fn check(&self, more: u64) -> Result<()> {
-        let (held, all) = (self.held().saturating_add(more), heap::used().saturating_add(more));
+        let held = self.held().saturating_add(more);
+        let all = heap::used().saturating_add(more);
         if held > self.limits.request {
             return Err(too_large("request", held, self.limits.request, SINGLE_REQUEST_LIMIT.key));
         }

@@ -139,7 +139,8 @@ mod tests {
     #[test]
     fn a_refusal_reserves_nothing_and_a_drop_releases_everything() {
         let breaker = Arc::new(Breaker::default());
-        let (mut first, second) = (Reservation::new(&breaker), Reservation::new(&breaker));
+        let mut first = Reservation::new(&breaker);
+        let second = Reservation::new(&breaker);
         assert_eq!((first.grow(60, 100), second.grow(40, 100)), (Ok(()), Ok(())));
         assert_eq!(second.grow(1, 100), Err(Excess { wanted: 101, limit: 100 }));
         first.join(second);

@@ -187,7 +187,8 @@ impl Store {
     }
 
     pub(super) fn insert(&self, entry: Arc<Entry>) {
-        let (slot, shared_bytes) = (entry.slot(), self.shared_bytes());
+        let slot = entry.slot();
+        let shared_bytes = self.shared_bytes();
         if entry.bytes > shared_bytes / LARGE_PART {
             self.small.remove(&slot);
             self.large.insert(slot, entry);

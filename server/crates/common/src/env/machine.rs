@@ -140,7 +140,8 @@ impl Machine {
         let elapsed = all.saturating_sub(last.all);
         if elapsed > 0 && (last.all == 0 || last.at.elapsed() >= CPU_WINDOW) {
             let share = |part: u64| u32::try_from(part.saturating_mul(100) / elapsed).unwrap_or(100).min(100);
-            let (cpu_percent, process_cpu_percent) = (share(busy.saturating_sub(last.busy)), share(process.saturating_sub(last.process)));
+            let cpu_percent = share(busy.saturating_sub(last.busy));
+            let process_cpu_percent = share(process.saturating_sub(last.process));
             *last = Sample { at: Instant::now(), busy, all, process, cpu_percent, process_cpu_percent };
         }
         (last.cpu_percent, last.process_cpu_percent)

@@ -184,7 +184,8 @@ async fn look_up(lookups: &'static Outside, address: &str) -> io::Result<Vec<Soc
     if let Ok(literal) = address.parse() {
         return Ok(vec![literal]);
     }
-    let (host, address) = (address.rsplit_once(':').map_or(address, |(host, _)| host), address.to_owned());
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    let address = address.to_owned();
     lookups.run(host, LOOKUP_LIMIT, move || address.to_socket_addrs().map(Iterator::collect)).await?
 }
 

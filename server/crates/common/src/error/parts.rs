@@ -1,7 +1,7 @@
 //! The structured parts of errors, and the reasons that list them.
 
-use crate::wording::named_group;
 use super::Error;
+use crate::wording::named_group;
 use serde::{Deserialize, Serialize};
 
 /// One block in an [`Error::ClusterBlock`].

@@ -13,7 +13,8 @@ pub fn without_comments(text: Bytes) -> Result<Bytes> {
         return Ok(text);
     }
     let mut blanked: Option<Vec<u8>> = None;
-    let (mut at, mut in_string) = (0, false);
+    let mut at = 0;
+    let mut in_string = false;
     while let Some(rest @ [_, ..]) = text.get(at..) {
         at += match rest {
             [b'"', ..] => {

@@ -235,7 +235,8 @@ impl<'a> Reader<'a> {
     /// holds the partial result.
     fn value(&mut self, open: &mut Vec<Open<'a>>) -> Result<Node<'a>> {
         'value: loop {
-            let (start, location) = (self.at, self.location());
+            let start = self.at;
+            let location = self.location();
             let mut node = match self.bytes.get(self.at) {
                 Some(b'{') => {
                     self.enter(open.len())?;
@@ -343,7 +344,8 @@ impl<'a> Reader<'a> {
     }
 
     fn scalar(&mut self) -> Result<Node<'a>> {
-        let (start, location) = (self.at, self.location());
+        let start = self.at;
+        let location = self.location();
         let value = match self.bytes.get(self.at) {
             Some(b'"') => NodeValue::Text(self.string()?),
             Some(b'-' | b'0'..=b'9') => NodeValue::Number(self.number()?),
@@ -414,7 +416,8 @@ impl<'a> Reader<'a> {
 
     /// Consumes literal string content up to a quote, a backslash or a control character.
     fn plain_run(&mut self) -> &'a str {
-        let (start, rest) = (self.at, self.bytes.get(self.at..).unwrap_or_default());
+        let start = self.at;
+        let rest = self.bytes.get(self.at..).unwrap_or_default();
         let run = rest.get(..memchr::memchr2(b'"', b'\\', rest).unwrap_or(rest.len())).unwrap_or_default();
         // Control characters are rare, so a full scan without an early exit is faster.
         let has_control = run.iter().fold(u8::MAX, |lowest, byte| lowest.min(*byte)) < b' ';

@@ -140,7 +140,8 @@ impl Node<'_> {
                 text => Err(Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),
             },
             _ => {
-                let (token, (line, column)) = (self.token_name(), self.after());
+                let token = self.token_name();
+                let (line, column) = self.after();
                 let location = location_text(line, column);
                 Err(Error::JsonParse { reason: format!("Current token ({token}) not of boolean type\n at {location}") })
             }

@@ -38,7 +38,8 @@ static CALLS: Mutex<BTreeMap<PathBuf, Arc<Call>>> = Mutex::new(BTreeMap::new());
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let bytes = run(path, |path, note_progress| {
         let file = fs::File::open_read(path)?;
-        let (mut bytes, mut chunk) = (Vec::new(), vec![0; CHUNK_BYTES]);
+        let mut bytes = Vec::new();
+        let mut chunk = vec![0; CHUNK_BYTES];
         bytes.try_reserve_exact(file.len()? as usize).map_err(io::Error::other)?;
         loop {
             match file.read_at(&mut chunk, bytes.len() as u64)? {
@@ -83,7 +84,8 @@ fn run<T: Send + 'static>(path: &Path, work: impl FnOnce(&Path, &dyn Fn()) -> io
         return work(path, &|| ());
     }
     let turn = Turn::take(path)?;
-    let (call, (done, outcome)) = (Arc::clone(&turn.call), mpsc::channel());
+    let call = Arc::clone(&turn.call);
+    let (done, outcome) = mpsc::channel();
     blocking::thread("file", move || {
         let note_progress = || *turn.call.status.lock() = Status::Progressed(clock::now());
         note_progress();
@@ -137,7 +139,8 @@ impl Call {
     }
 
     fn ends_unless_silent(&self) -> bool {
-        let (mut status, mut silence) = (self.status.lock(), Duration::ZERO);
+        let mut status = self.status.lock();
+        let mut silence = Duration::ZERO;
         while let Some(limit) = status.silence_max() {
             if silence >= limit {
                 *status = Status::Hung;
@@ -191,7 +194,9 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn a_file_that_hangs_gets_no_second_call_until_it_answers() {
         let folder = tempfile::tempdir().unwrap();
-        let (hung, sound, bytes) = (folder.path().join("hung"), folder.path().join("sound"), vec![7; 2 * CHUNK_BYTES + 1]);
+        let hung = folder.path().join("hung");
+        let sound = folder.path().join("sound");
+        let bytes = vec![7; 2 * CHUNK_BYTES + 1];
         fs::write_durably(&sound, &bytes).unwrap();
         let (release, held) = mpsc::channel::<()>();
         assert!(is_hang(&run(&hung, move |_, _| Ok(held.recv().is_ok())).unwrap_err()));

@@ -324,7 +324,8 @@ mod tests {
 
     #[test]
     fn a_stored_key_of_very_many_parts_is_shown_and_can_be_removed() {
-        let (key, mut stored) = (vec!["a"; 200_000].join("."), Settings::new());
+        let key = vec!["a"; 200_000].join(".");
+        let mut stored = Settings::new();
         stored.set(key.as_str(), "1");
         assert_eq!(stored.to_nested_json().to_string().matches('{').count(), NESTED_LEVELS_MAX);
         assert!(Settings::from_json(&stored.to_flat_json()).is_err());

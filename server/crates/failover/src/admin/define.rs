@@ -253,11 +253,17 @@ fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentRes
     let name = &group.name;
     let other = &leader.cluster_name;
     if leader.follows_caller {
-        return Err(Error::illegal_argument(format!("cluster [{other}] follows {} of this cluster; promote it there first", named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "cluster [{other}] follows {} of this cluster; promote it there first",
+            named_group(name)
+        )));
     }
     if before.is_some_and(|before| !before.is_followed() && before.promotions > leader.promotions) {
-        return Err(Error::illegal_argument(format!("{} was promoted here, so following [{other}] would drop what was written since. To fail back, put the \
-             group on [{other}]. To give up those writes, delete the group here first", named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "{} was promoted here, so following [{other}] would drop what was written since. To fail back, put the \
+             group on [{other}]. To give up those writes, delete the group here first",
+            named_group(name)
+        )));
     }
     Ok(())
 }
@@ -276,8 +282,11 @@ async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: 
     }
     let name = &wanted.name;
     let there = &wanted.peer.name;
-    Err(Error::illegal_argument(format!("cluster [{there}] is not the one that {} has followed, and has none of its indices. If it was rebuilt, \
-         promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there", named_group(name))))
+    Err(Error::illegal_argument(format!(
+        "cluster [{there}] is not the one that {} has followed, and has none of its indices. If it was rebuilt, \
+         promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there",
+        named_group(name)
+    )))
 }
 
 /// Deletes a group. Its indices remain, and followers continue to replicate individually.
@@ -301,8 +310,12 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
         Command::Group(Box::new(deletion.clone())).check_fences(&state)?;
         tell(services, context, group, Purpose::Withdraw).await?;
     } else if group.options.synchronous {
-        return Err(Error::illegal_argument(format!("cluster [{}] counts on having every acknowledged write of {}; delete the group there, or set \
-             [accept_data_loss=true]", group.peer.name, named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "cluster [{}] counts on having every acknowledged write of {}; delete the group there, or set \
+             [accept_data_loss=true]",
+            group.peer.name,
+            named_group(name)
+        )));
     }
 
     submit(services, context, deletion).await?;

@@ -11,8 +11,8 @@ use tandem_indices::ShardKey;
 use tandem_state::alter::is_staged;
 use tandem_state::command::CreateIndex;
 use tandem_state::command::drills::Branch;
-use tandem_state::groups::{ConsistentPoint, Group, IndexPosition};
 use tandem_state::drills::{Contents, Drill, prefixed};
+use tandem_state::groups::{ConsistentPoint, Group, IndexPosition};
 use tandem_state::standby::holds_saved_objects;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, index_names};
 
@@ -41,13 +41,7 @@ pub(super) fn sources<'a>(state: &'a ClusterState, group: &Group) -> Vec<(&'a In
 
 /// Returns the branch of a consistent point, without its op term. If `is_patient`, an index that is still to be copied is an error, and not
 /// left out.
-pub(super) fn plan(
-    state: &ClusterState,
-    drill: &Drill,
-    pinned: &Pinned,
-    point: &ConsistentPoint,
-    is_patient: bool,
-) -> Result<Branch> {
+pub(super) fn plan(state: &ClusterState, drill: &Drill, pinned: &Pinned, point: &ConsistentPoint, is_patient: bool) -> Result<Branch> {
     let group = state.followed_group(&drill.group)?;
     let wait = |index: &str, why: &str| Error::ShardNotReady { reason: format!("[{index}] {why}") };
     if let Some(replacement) = group.replacements.values().next() {

@@ -26,8 +26,8 @@ use tandem_security::access;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::drills::DrillCommand;
+use tandem_state::drills::{DEFAULT_PREFIX, Drill, Ending, Phase, Schedule, Terms, is_under};
 use tandem_state::groups::Group;
-use tandem_state::drills::{DEFAULT_PREFIX, Ending, Phase, Drill, Schedule, Terms, is_under};
 
 const ACTION: Action = Action("internal:replication/rehearsal");
 /// The longest time to live. A branch keeps the files that merges of its source would have freed.
@@ -148,7 +148,10 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
     }
 
     if !group::leader_takes_part(services, &group) {
-        return Err(Error::illegal_argument(format!("{} has no consistent points, because its leader is read over REST", named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "{} has no consistent points, because its leader is read over REST",
+            named_group(name)
+        )));
     }
     if !prefix.is_empty() && leader_uses(services, &group, &prefix).await {
         return Err(Error::illegal_argument(format!("the prefix [{prefix}] collides with an index of the leader; choose another")));

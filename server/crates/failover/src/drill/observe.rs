@@ -8,7 +8,7 @@ use tandem_action::monitor::stats::{self, IndexStats};
 use tandem_common::env::clock;
 use tandem_common::{Context, wording};
 use tandem_following::CcrServices;
-use tandem_state::drills::{Activity, Assessment, Observed, Phase, Drill, PreflightResult};
+use tandem_state::drills::{Activity, Assessment, Drill, Observed, Phase, PreflightResult};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// How long the readiness may take. Without it, the report says that it is not known.
@@ -65,8 +65,12 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
 }
 
 fn preflight_result(preflights: &Preflights) -> PreflightResult {
-    let mut result =
-        PreflightResult { at_millis: preflights.tried_at_millis, count: preflights.count, is_compared: preflights.is_compared, failed: Vec::new() };
+    let mut result = PreflightResult {
+        at_millis: preflights.tried_at_millis,
+        count: preflights.count,
+        is_compared: preflights.is_compared,
+        failed: Vec::new(),
+    };
     preflights.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &wording::plain(&failed.reason)));
     result
 }

@@ -15,8 +15,8 @@ use tandem_common::{Context, Error, NodeId, PrimaryTerm, Result, SeqNo, join_all
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::command::drills::Branch;
-use tandem_state::groups::ConsistentPoint;
 use tandem_state::drills::Drill;
+use tandem_state::groups::ConsistentPoint;
 use tandem_state::{ClusterState, IndexOrigin};
 
 /// The timeout for asking the leader for a consistent point.
@@ -48,13 +48,7 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, dr
 
     let mut asked = Vec::new();
     for (node, shards) in &by_node {
-        asked.push(ask(
-            services,
-            context,
-            node,
-            PinCommits { drill: drill.id.clone(), shards: shards.clone() },
-            context.remaining(),
-        ));
+        asked.push(ask(services, context, node, PinCommits { drill: drill.id.clone(), shards: shards.clone() }, context.remaining()));
     }
 
     let answers = join_all(asked).await;

@@ -51,13 +51,7 @@ fn next(definition: &Value, after_millis: i64) -> Result<i64> {
 /// # Errors
 /// The schedule is invalid, or a drill would be refused now.
 #[tandem_common::boxed]
-pub async fn put_schedule(
-    services: &CcrServices,
-    context: &Context,
-    group: &str,
-    definition: Value,
-    request: DrillRequest,
-) -> Result<()> {
+pub async fn put_schedule(services: &CcrServices, context: &Context, group: &str, definition: Value, request: DrillRequest) -> Result<()> {
     let terms = terms_of(services, context, group, request).await?;
     let schedule = Schedule { next_millis: next(&definition, clock::wall_millis())?, definition, terms };
     announce(services, context, DrillCommand::Schedule(group.to_owned(), Some(schedule))).await

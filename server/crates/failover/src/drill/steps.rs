@@ -11,7 +11,7 @@ use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::drills::DrillCommand;
-use tandem_state::drills::{Ending, Phase, Drill};
+use tandem_state::drills::{Drill, Ending, Phase};
 
 /// The least time that an attempt to choose a consistent point gets.
 const ATTEMPT_MIN: Duration = Duration::from_secs(2);
@@ -76,7 +76,8 @@ impl Workflow for Drilling {
 
     fn commit<'a>(&'a self, id: &'a str, record: Drill, progress: Progress<()>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (id, Drill { phase, observed, .. }) = (id.to_owned(), record);
+            let id = id.to_owned();
+            let Drill { phase, observed, .. } = record;
             let command = match (progress, phase) {
                 // The attempt has committed the branch, because it has to know why that fails.
                 (Progress::Advance(()), Phase::Choosing) => return Ok(()),

@@ -36,7 +36,10 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     let name = &group.name;
     if let Some((candidacy, before)) = state.candidacy(name).zip(state.groups.get(name)) {
         if candidacy.is_holder() {
-            return Err(Error::illegal_argument(format!("this cluster holds the leader lease of {}; to make it follow, send _promote to its follower", named_group(name))));
+            return Err(Error::illegal_argument(format!(
+                "this cluster holds the leader lease of {}; to make it follow, send _promote to its follower",
+                named_group(name)
+            )));
         }
         let rule = &group.rule;
         let old = &before.rule;
@@ -113,7 +116,10 @@ pub async fn reconfigure(services: &CcrServices, context: &Context, name: &str, 
     roles::require_each(services, context, PROMOTE, &[state.group(name)?.local_pattern()])?;
     if state.candidacy(name).is_none() {
         // The leader may not know the group yet. Putting it tells the leader, and checks the permissions there.
-        return Err(Error::illegal_argument(format!("{} has no failover to change; put the group on its follower with [failover]", named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "{} has no failover to change; put the group on its follower with [failover]",
+            named_group(name)
+        )));
     }
     configure(services, context, name, Some(wish)).await
 }

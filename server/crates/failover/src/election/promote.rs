@@ -95,8 +95,11 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
 
     let leader = record.name_of(candidacy.other());
     let witness = &record.terms.witness.name;
-    let reason = format!("{} was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
-         does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]", named_group(name));
+    let reason = format!(
+        "{} was not promoted: it needs the vote of cluster [{leader}] or of the witness [{witness}], and a witness \
+         does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]",
+        named_group(name)
+    );
     if won == Some(true) { Ok(Some(claim)) } else { Err(Error::named("no_quorum_exception", 503, reason)) }
 }
 

@@ -82,10 +82,10 @@ impl CatchUp {
             _ if group.is_paused() => false,
             CatchUp::Metadata(indices) => clock::timeout(LIMIT, await_metadata(services, &context, name, indices)).await == Some(true),
             CatchUp::Operations(shards) => clock::timeout(LIMIT, refresh(services, &context, group, shards)).await == Some(true),
-            };
-            if is_shown {
-                return Ok(());
-            }
+        };
+        if is_shown {
+            return Ok(());
+        }
 
         let here = &state.cluster_name;
         let there = &group.peer.name;

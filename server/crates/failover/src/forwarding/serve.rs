@@ -107,7 +107,8 @@ pub(super) fn consents_to(state: &ClusterState, Peer { name, uuid }: &Peer) -> b
 
 /// Without the allowlist entry for a standby, the users of the two clusters are no longer the same.
 fn require_consent(state: &ClusterState, peer: &Peer) -> Result<()> {
-    let (Peer { name, uuid }, here) = (peer, &state.cluster_name);
+    let Peer { name, uuid } = peer;
+    let here = &state.cluster_name;
     if consents_to(state, peer) {
         return state.check_standby_consent(peer);
     }
@@ -123,5 +124,8 @@ fn refuse_outside(state: &ClusterState, group: &Group, purpose: &Purpose) -> Res
     }
     let here = &state.cluster_name;
     let name = &group.name;
-    Err(Error::illegal_argument(format!("in cluster [{here}], which leads, the request names indices outside {}; send it there", named_group(name))))
+    Err(Error::illegal_argument(format!(
+        "in cluster [{here}], which leads, the request names indices outside {}; send it there",
+        named_group(name)
+    )))
 }

@@ -116,8 +116,12 @@ pub(crate) async fn of_definition(
     let Some(requested) = requested.filter(|requested| requested.limit != latest.limit) else { return Ok(latest) };
     // An edit of another field sends back the outdated limit that it has read here. That looks the same as a request to undo the change.
     if requested.limit == stored.limit && group.options.synchronous && state.followed_group(name).is_ok() {
-        return Err(Error::illegal_argument(format!("[alone_after] of {} was changed in cluster [{}], and this cluster has only now taken it; read the \
-             group again, and repeat the request", named_group(name), leader.cluster_name)));
+        return Err(Error::illegal_argument(format!(
+            "[alone_after] of {} was changed in cluster [{}], and this cluster has only now taken it; read the \
+             group again, and repeat the request",
+            named_group(name),
+            leader.cluster_name
+        )));
     }
 
     let wanted = with_limit(latest, requested.limit);

@@ -199,8 +199,12 @@ pub(super) async fn refuse_fallback(services: &CcrServices, name: &str) -> Resul
         return Ok(());
     }
 
-    let reason = format!("{} was not promoted: its leader answers, and [{}] is not complete here yet. Let it finish, or promote with \
-         [drain_timeout=0] to open the indices that it replaces and give up the writes to it", named_group(name), unfinished.join(", "));
+    let reason = format!(
+        "{} was not promoted: its leader answers, and [{}] is not complete here yet. Let it finish, or promote with \
+         [drain_timeout=0] to open the indices that it replaces and give up the writes to it",
+        named_group(name),
+        unfinished.join(", ")
+    );
     Err(Error::named("illegal_state_exception", 409, reason))
 }
 

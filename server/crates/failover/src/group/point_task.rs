@@ -288,7 +288,8 @@ mod tests {
 
     #[test]
     fn a_point_is_recorded_as_a_diff_and_only_if_something_changed_or_is_held_back() {
-        let (state, mut group) = (ClusterState::default(), Group::default());
+        let state = ClusterState::default();
+        let mut group = Group::default();
         assert!(difference(&state, &group, &answered(&[])).is_some(), "the first one");
         group.points.kept.push(Arc::new(point(1, &[("a", 1), ("b", 2), ("c", 3)])));
         let same = answered(&[("a", 1), ("b", 2), ("c", 3)]);

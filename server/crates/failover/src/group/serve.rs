@@ -205,8 +205,7 @@ impl<'a> Asked<'a> {
     fn relay_upstream_point(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
         let upstream = state.followed_group(&upstream.name)?;
         let point = if upstream.may_hold_back() { upstream.points.released() } else { upstream.points.common() };
-        let none =
-            || Error::ShardNotReady { reason: format!("{} of the leader has no consistent point yet", named_group(&upstream.name)) };
+        let none = || Error::ShardNotReady { reason: format!("{} of the leader has no consistent point yet", named_group(&upstream.name)) };
         let point = point.ok_or_else(none)?;
 
         response.at_millis = point.at_millis;

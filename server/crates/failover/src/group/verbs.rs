@@ -6,9 +6,9 @@ use tandem_common::{Context, Error, Result, log};
 use tandem_following::follower::listing;
 use tandem_following::resync::has_seen_restore;
 use tandem_following::{CcrServices, api, lineage};
-use tandem_state::pause_cause::PauseCause;
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
 use tandem_state::command::{ResumeReplication, WantedDeltas};
+use tandem_state::pause_cause::PauseCause;
 use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, resolve};
 
@@ -30,7 +30,8 @@ pub async fn pause(services: &CcrServices, context: &Context, name: &str, reason
     let state = services.cluster.state();
     require_whole(services, context, &state, state.followed_group(name)?, context.action.0)?;
     resolve::refuse_read_only(&state)?;
-    submit(services, context, GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason, cause: Some(PauseCause::Requested) })).await?;
+    submit(services, context, GroupCommand::Pause(PauseGroup { group: name.to_owned(), reason, cause: Some(PauseCause::Requested) }))
+        .await?;
     Ok(())
 }
 
@@ -63,8 +64,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     let mut resuming = Vec::new();
     let mut staying = Vec::new();
     for (member, entry) in paused {
-        let is_there =
-            there.indices.iter().any(|index| (index.is_open || entry.is_in_group()) && index.uuid == entry.leader_uuid.as_str());
+        let is_there = there.indices.iter().any(|index| (index.is_open || entry.is_in_group()) && index.uuid == entry.leader_uuid.as_str());
         // Without the leader's metadata, only this replaces the follower of an index that was made anew.
         let takes_metadata = services.source_of(entry).takes_part_in_groups();
         let is_replaced = force && !takes_metadata && there.indices.iter().any(|index| index.name == entry.leader_name());
@@ -137,7 +137,10 @@ pub fn verifiable_members(services: &CcrServices, context: &Context, name: &str)
     require_whole(services, context, &state, group, context.action.0)?;
     if group.may_hold_back() || group.is_paused() {
         let why = if group.is_paused() { "is paused" } else { "has a delay" };
-        return Err(Error::illegal_argument(format!("{} cannot be verified while it {why}: its indices must reach the leader's current state", named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "{} cannot be verified while it {why}: its indices must reach the leader's current state",
+            named_group(name)
+        )));
     }
     Ok(state.followers_of(group).into_iter().map(|(member, _)| member.clone()).collect())
 }

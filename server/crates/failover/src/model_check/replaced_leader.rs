@@ -71,7 +71,8 @@ impl World {
         let Some(node) = state.nodes.values().next().cloned() else { unreachable!("every site has a node") };
         let incarnation =
             Some(NewIncarnation { id: state.incarnations.current().id + state.version, is_copied: false, is_restart_of_one: false });
-        let (cluster_name, cluster_uuid_if_new) = (state.cluster_name.clone(), state.cluster_uuid.clone());
+        let cluster_name = state.cluster_name.clone();
+        let cluster_uuid_if_new = state.cluster_uuid.clone();
         let joined = NodeJoined { node, cluster_name, cluster_uuid_if_new, full_restart: true, incarnation, new_identity: None };
         self.commit_decision(site, &Command::NodeJoined(joined))
     }

@@ -156,7 +156,8 @@ fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a C
                 index_uuid: holder.index_uuid.to_owned(),
                 ..Follower::default()
             });
-            let (stats, from) = (&copy.stats, lease.retaining_seq_no);
+            let stats = &copy.stats;
+            let from = lease.retaining_seq_no;
             let age = Duration::from_millis(u64::try_from(now_millis - lease.timestamp).unwrap_or(0));
             follower.shards.push(KeptHistory {
                 shard: copy.shard,

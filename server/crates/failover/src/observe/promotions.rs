@@ -21,7 +21,8 @@ pub enum Separated<'a> {
 
 /// Returns the promotions of this cluster, newest first, as far as the caller may see their indices.
 pub fn history(services: &CcrServices, context: &Context) -> Vec<Promotion> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let mut all: Vec<Promotion> = state.promotions.history.iter().rev().map(|promotion| Promotion::clone(promotion)).collect();
     if !access::is_unlimited(&services.access, context) {
         for promotion in &mut all {
@@ -36,7 +37,8 @@ pub fn history(services: &CcrServices, context: &Context) -> Vec<Promotion> {
 
 /// Returns the splits that have not ended and that the caller may see. It calls no other cluster.
 pub fn splits(services: &CcrServices, context: &Context) -> Vec<Split> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let without_lead = split_brain::without_lead(services, &state);
     let open = state.promotions.splits.values().filter(|split| !split.has_ended(&state) && is_shown(&split.local_name(&state)));
     // What has changed here need not wait for the next comparison.

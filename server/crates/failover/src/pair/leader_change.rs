@@ -98,7 +98,8 @@ fn response(state: &ClusterState, progress: PairOperationState, summary: String)
 async fn without_following(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<PairOperation> {
     let here = ClusterLabels::new(state, &group.peer).here;
     let not_following = || {
-        let (other, rejoin) = (&group.peer.name, rejoin_command(&group.name));
+        let other = &group.peer.name;
+        let rejoin = rejoin_command(&group.name);
         let way_out = advice_without_successor(&here, other);
         Err(Error::illegal_argument(format!("cluster [{here}] does not follow [{other}] yet. At {here}: tandem {rejoin}\n{way_out}")))
     };

@@ -36,9 +36,8 @@ pub(super) async fn change(services: &CcrServices, context: &Context, duration: 
     let outcome: PairOperation = leader.run(context, PairTask::Maintenance(duration, mode)).await?;
 
     if mode == RunMode::Apply {
-        let is_known = |now: &ClusterState| {
-            now.maintenance_until(&group.name, clock::wall_millis()).map(iso_time) == outcome.maintenance_until
-        };
+        let is_known =
+            |now: &ClusterState| now.maintenance_until(&group.name, clock::wall_millis()).map(iso_time) == outcome.maintenance_until;
         services.cluster.wait_until(&context.within(LEARN_TIMEOUT), is_known).await;
     }
     Ok(outcome)

@@ -149,8 +149,7 @@ async fn commit(services: &CcrServices, context: &Context, command: RemovePair) 
 }
 
 async fn detach(services: &CcrServices, context: &Context, accepted: RemovalRequest) -> Result<()> {
-    let is_failover_off =
-        |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none());
+    let is_failover_off = |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none());
     services.cluster.wait_until(&context.within(APPLY_TIMEOUT), is_failover_off).await;
 
     let before = services.cluster.state();

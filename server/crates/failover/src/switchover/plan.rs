@@ -290,13 +290,25 @@ async fn find_group(
 fn rejoin_steps(me: &str, own: Option<&Group>, name: &str, (alias, peer): (&str, &Peer), view: &GroupView) -> Result<Option<Vec<Step>>> {
     let there = &peer.name;
     let problem = match (own, &view.leader) {
-        (Some(own), _) if own.is_followed() && own.peer.uuid != peer.uuid => format!("[{alias}] leads to cluster [{there}/{}], not to the leader of {}. If the leader was rebuilt, promote the \
-             group here, and send _rejoin there", peer.uuid, named_group(name)),
+        (Some(own), _) if own.is_followed() && own.peer.uuid != peer.uuid => format!(
+            "[{alias}] leads to cluster [{there}/{}], not to the leader of {}. If the leader was rebuilt, promote the \
+             group here, and send _rejoin there",
+            peer.uuid,
+            named_group(name)
+        ),
         (Some(own), _) if own.is_followed() => return Ok(Some(Vec::new())),
         (_, Some(leader)) if leader.uuid == me => return Ok(None),
-        (_, Some(leader)) => format!("cluster [{there}] follows {} of cluster [{}/{}]; if that is lost, promote the group in [{there}] first", named_group(name), leader.name, leader.uuid),
-        (Some(own), None) if own.promotions >= view.promotions => format!("{} was not promoted in [{there}] since it was led here, so following would drop the newer writes; send \
-             _rejoin to [{there}]", named_group(name)),
+        (_, Some(leader)) => format!(
+            "cluster [{there}] follows {} of cluster [{}/{}]; if that is lost, promote the group in [{there}] first",
+            named_group(name),
+            leader.name,
+            leader.uuid
+        ),
+        (Some(own), None) if own.promotions >= view.promotions => format!(
+            "{} was not promoted in [{there}] since it was led here, so following would drop the newer writes; send \
+             _rejoin to [{there}]",
+            named_group(name)
+        ),
         (_, None) => return Ok(Some(vec![Step::Follow])),
     };
     Err(Error::illegal_argument(problem))

@@ -93,7 +93,9 @@ async fn answer(
             let group = standby_group(services, context, state, caller, &role)?;
             calls::GetNeeds::reply(&preflights::needs_of_standby(services, context, state, group).await?)
         }
-        Call::RunPreflights(role, asked) => calls::RunPreflights::reply(&preflights::run_for_follower(services, context, state, &role, &asked).await?),
+        Call::RunPreflights(role, asked) => {
+            calls::RunPreflights::reply(&preflights::run_for_follower(services, context, state, &role, &asked).await?)
+        }
         Call::GetReadiness(group) => calls::GetReadiness::reply(&readiness::answer_leader(services, caller, &group).await?),
         Call::GetSiteReport(group, purpose) => {
             calls::GetSiteReport::reply(&crate::observe::pair_status::answer_peer(services, caller, &group, purpose).await?)

@@ -14,13 +14,8 @@ use tandem_protection::{data_loss, replica};
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
 
 /// Makes followers synchronous or delayed.
-pub static HOOKS: FailoverHooks = FailoverHooks {
-    in_sync_set: &Hooks,
-    sync_state_cache: &Hooks,
-    synchronous_rules: &Hooks,
-    promotion: &Hooks,
-    status: &Hooks,
-};
+pub static HOOKS: FailoverHooks =
+    FailoverHooks { in_sync_set: &Hooks, sync_state_cache: &Hooks, synchronous_rules: &Hooks, promotion: &Hooks, status: &Hooks };
 
 struct Hooks;
 

@@ -234,7 +234,8 @@ fn no_consumer(index: &IndexMetadata, consumer: &str) -> Error {
 /// A bad name; the index has too many consumers; a primary is not active.
 #[tandem_common::boxed]
 pub async fn put_consumer(services: &CcrServices, context: &Context, index: &str, consumer: &str, start: Start) -> Result<String> {
-    let (index, lease) = (readable(services, context, index, MANAGE)?, lease_of(consumer)?);
+    let index = readable(services, context, index, MANAGE)?;
+    let lease = lease_of(consumer)?;
     let leased = ask_primaries(services, context, &index, |uuid, number| GetLeased(uuid, number, lease.clone())).await?;
     if leased.iter().any(Option::is_none) {
         // What is left of a consumer that expired on some shards would mix two beginnings.
@@ -250,7 +251,8 @@ pub async fn put_consumer(services: &CcrServices, context: &Context, index: &str
 /// No such index or consumer; a primary is not active.
 #[tandem_common::boxed]
 pub async fn delete_consumer(services: &CcrServices, context: &Context, index: &str, consumer: &str) -> Result<()> {
-    let (index, lease) = (readable(services, context, index, MANAGE)?, lease_of(consumer)?);
+    let index = readable(services, context, index, MANAGE)?;
+    let lease = lease_of(consumer)?;
     let had = ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, lease.clone())).await?;
     if had.contains(&true) { Ok(()) } else { Err(no_consumer(&index, consumer)) }
 }
@@ -313,10 +315,12 @@ fn merge(mut token: Token, pages: Vec<Page>, size: usize) -> Result<Changes> {
     let mut pages: Vec<(u32, Page)> = (0..).zip(pages).collect();
     let first = token.turn % pages.len();
     pages.rotate_left(first);
-    let (mut changes, mut pending) = (Vec::new(), 0);
+    let mut changes = Vec::new();
+    let mut pending = 0;
     for (number, page) in pages {
         budget::spend(page.changes.len());
-        let (position, room) = (&mut token.positions[number as usize], size - changes.len());
+        let position = &mut token.positions[number as usize];
+        let room = size - changes.len();
         let left = page.changes.len().saturating_sub(room);
         pending += page.pending + left as u64;
         for change in page.changes.into_iter().take(room) {

@@ -85,7 +85,8 @@ pub fn leased(shard: &IndexShard, id: &str) -> Option<FeedPosition> {
 
 /// Moves a lease forward to a position, or adds it there.
 pub async fn retain(shard: &IndexShard, id: &str, position: FeedPosition) -> Result<()> {
-    let (retaining, leases) = (SeqNo(position.next), shard.leases());
+    let retaining = SeqNo(position.next);
+    let leases = shard.leases();
     let source = position.snapshot.map_or_else(|| SOURCE.to_owned(), |from| format!("{SNAPSHOT_SOURCE}{from}"));
     let changed = match leases.iter().find(|lease| lease.id == id) {
         Some(lease)
@@ -116,7 +117,8 @@ fn explained(shard: &IndexShard, error: Error) -> Error {
 
 /// Checks that the shard has the operation that the reader saw last, and so all that it saw.
 pub fn check(shard: &IndexShard, position: FeedPosition) -> Result<()> {
-    let (history, last) = (shard.history(), SeqNo(position.next - 1));
+    let history = shard.history();
+    let last = SeqNo(position.next - 1);
     let mut is_same = FeedPosition { snapshot: None, ..position } == position_at(&history.lineage, SeqNo(position.next));
     planted!(TokenTermIgnored, is_same = true);
     if last > history.max_seq_no || !is_same {
@@ -135,7 +137,8 @@ pub fn check(shard: &IndexShard, position: FeedPosition) -> Result<()> {
 /// As [`read`], for a client that takes `pending: 0` to mean that it has every acknowledged write. Under `async` durability those may be
 /// above the global checkpoint.
 pub(super) async fn read_acknowledged(shard: &IndexShard, from: FeedPosition, limits: Limits) -> Result<Page> {
-    let (next, unsynced) = (SeqNo(from.next), shard.acknowledged_unsynced());
+    let next = SeqNo(from.next);
+    let unsynced = shard.acknowledged_unsynced();
     if unsynced.is_some_and(|last| last >= next) && shard.history().global_checkpoint < next {
         shard.wait_global_checkpoint(next, SYNC_WAIT).await;
     }
@@ -146,12 +149,14 @@ pub(super) async fn read_acknowledged(shard: &IndexShard, from: FeedPosition, li
 
 /// Reads from a position that has been checked.
 pub async fn read(shard: &IndexShard, from: FeedPosition, limits: Limits) -> Result<Page> {
-    let (mut changes, mut next) = (Vec::new(), from);
+    let mut changes = Vec::new();
+    let mut next = from;
     if let Some(first) = from.snapshot {
         let chunk = shard.live_documents(SeqNo(first), SeqNo(from.next - 1), limits.count, limits.bytes).await?;
         next.snapshot = chunk.next.map(|seq_no| seq_no.0);
         for document in chunk.documents {
-            let (seq_no, source) = (document.seq_no.0, Some(text(&document.source)));
+            let seq_no = document.seq_no.0;
+            let source = Some(text(&document.source));
             let after = FeedPosition { snapshot: Some(seq_no + 1).filter(|rest| *rest < from.next), ..from };
             changes.push(Change { id: document.id, routing: document.routing, version: document.version, seq_no, source, after });
         }
@@ -167,7 +172,8 @@ pub async fn read(shard: &IndexShard, from: FeedPosition, limits: Limits) -> Res
                 LoggedKind::Index { source } => Some(text(source)),
                 LoggedKind::Delete => None,
             };
-            let (seq_no, version) = (operation.seq_no.0, operation.version);
+            let seq_no = operation.seq_no.0;
+            let version = operation.version;
             changes.push(Change { id: operation.id, routing: operation.routing, version, seq_no, source, after: next });
         }
     }

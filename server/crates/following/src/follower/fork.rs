@@ -168,7 +168,8 @@ mod tests {
             (&forked, 12, &old, None),
         ];
         for (number, (own, end, leader, expected)) in table.into_iter().enumerate() {
-            let (history, lineage) = (own.history.clone(), own.clone());
+            let history = own.history.clone();
+            let lineage = own.clone();
             let here = HistoryState { history, lineage, max_seq_no: SeqNo(end), global_checkpoint: SeqNo(0), lowest_retained: SeqNo(0) };
             assert_eq!(fork_of(0, &here, leader.clone()).map(|fork| fork.seq_no.0), expected, "case {number}");
         }

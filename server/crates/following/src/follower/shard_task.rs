@@ -122,9 +122,7 @@ impl ShardTask {
     #[tandem_common::boxed]
     async fn wait_for_active_shard(&self, key: &ShardKey) -> Result<Arc<IndexShard>> {
         let indices = &self.services.indices;
-        let inactive = || Error::ShardNotReady {
-            reason: format!("[{}][{}] is not active on this node", self.index, self.number),
-        };
+        let inactive = || Error::ShardNotReady { reason: format!("[{}][{}] is not active on this node", self.index, self.number) };
 
         let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
         let waited = indices.wait_for_primary_term(&context, key, PrimaryTerm(0)).await;

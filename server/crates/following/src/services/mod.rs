@@ -110,7 +110,8 @@ impl CcrServices {
 
     /// Calls `look` now, and whenever the cluster state or a local copy has changed. It returns the least pause before the next call.
     pub async fn for_each_change(&self, mut look: impl FnMut(&ClusterState) -> Duration) {
-        let (mut states, mut copies) = (self.cluster.watch(), self.indices.changes());
+        let mut states = self.cluster.watch();
+        let mut copies = self.indices.changes();
         loop {
             let state = Arc::clone(&states.borrow_and_update());
             copies.borrow_and_update();

@@ -142,7 +142,8 @@ async fn compare<F>(shard: u32, checkpoint: SeqNo, digests: impl Fn(i64, i64) ->
 where
     F: Future<Output = Result<(Digest, Digest)>>,
 {
-    let (mut from, mut to) = (0, checkpoint.0.max(0));
+    let mut from = 0;
+    let mut to = checkpoint.0.max(0);
     let mut found = digests(from, to).await?;
     let mut verified = VerifiedShard {
         shard,
@@ -172,7 +173,8 @@ impl Sides<'_> {
     /// Returns the (follower, leader) digests of a range.
     async fn digests(&self, from: i64, to: i64) -> Result<(Digest, Digest)> {
         let pin_id = self.pinned.pin_id;
-        let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id, from_seq_no: from, to_seq_no: to, by_murmur: true };
+        let request =
+            wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id, from_seq_no: from, to_seq_no: to, by_murmur: true };
         let is_whole_shard = from == 0 && to >= self.pinned.checkpoint;
         let report = |scan: &DigestScan| {
             if is_whole_shard {

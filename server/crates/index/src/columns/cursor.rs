@@ -33,7 +33,8 @@ impl FirstValues {
     /// Returns the first value of a document.
     #[inline]
     pub fn get(&mut self, doc: DocId) -> Option<u64> {
-        let (block, at) = (doc as usize / BLOCK, doc as usize % BLOCK);
+        let block = doc as usize / BLOCK;
+        let at = doc as usize % BLOCK;
         if block != self.block {
             self.enter(block);
         }

@@ -51,11 +51,13 @@ impl MaskedColumn {
     }
 
     fn write(&self, plain: &StrColumn, documents: u32) -> Result<Vec<u8>> {
-        let (mut masked, mut terms) = (Vec::with_capacity(plain.num_terms()), plain.dictionary().stream()?);
+        let mut masked = Vec::with_capacity(plain.num_terms());
+        let mut terms = plain.dictionary().stream()?;
         while terms.advance() {
             masked.push(self.mask.apply(&String::from_utf8_lossy(terms.key())));
         }
-        let (mut writer, mut file) = (ColumnarWriter::default(), Vec::new());
+        let mut writer = ColumnarWriter::default();
+        let mut file = Vec::new();
         for doc in 0..documents {
             plain.term_ords(doc).filter_map(|ord| masked.get(ord as usize)).for_each(|text| writer.record_str(doc, NAME, text));
         }

@@ -443,7 +443,8 @@ impl NumberColumn {
     /// Reads all values of a block's documents.
     pub fn read_block(&self, block: usize, into: &mut BlockValues) {
         let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
-        let (rows, present) = (self.rows_of_blocks(&(block..block + 1)), self.present(block));
+        let rows = self.rows_of_blocks(&(block..block + 1));
+        let present = self.present(block);
         into.values.resize(rows.len(), 0);
         self.read(rows.start, &mut into.values);
         // The row after the last value of each document that has one.
@@ -525,7 +526,8 @@ impl StepReader<'_> {
 
     /// Converts the value range `low..=high` to steps. Returns `None` if no value can be in the range.
     pub fn between(self, low: u64, high: u64) -> Option<(u32, u32)> {
-        let (least, most) = (self.0.least(), self.0.most());
+        let least = self.0.least();
+        let most = self.0.most();
         if low > high || high < least || low > most {
             return None;
         }

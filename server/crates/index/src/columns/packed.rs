@@ -54,8 +54,10 @@ impl Head {
     /// Computes `low` and `high` for a block of `count` values. `range` is the column's maximum in steps.
     fn find_ends(&mut self, count: usize, range: u64) {
         (self.low, self.high) = (0, range);
-        let (first, last) = (self.line(0) as i64, self.line(count.saturating_sub(1)) as i64);
-        let (low, high) = (first.min(last), first.max(last));
+        let first = self.line(0) as i64;
+        let last = self.line(count.saturating_sub(1)) as i64;
+        let low = first.min(last);
+        let high = first.max(last);
         let is_near = |end: i64| end.unsigned_abs() < RANGE_MAX;
         if range < RANGE_MAX && self.bits <= 56 && is_near(low) && is_near(high) {
             self.low = u64::try_from(low).unwrap_or(0).min(range);
@@ -131,8 +133,10 @@ impl Packed {
 
     fn parse(bytes: &LazyBytes, front: &[u8], heads: &[u8]) -> Option<Packed> {
         let (kind, mut rest) = front.split_first()?;
-        let (least, divisor) = (take_number(&mut rest)?, take_number(&mut rest)?);
-        let (range, rows) = (take_number(&mut rest)?, u32::try_from(take_number(&mut rest)?).ok()?);
+        let least = take_number(&mut rest)?;
+        let divisor = take_number(&mut rest)?;
+        let range = take_number(&mut rest)?;
+        let rows = u32::try_from(take_number(&mut rest)?).ok()?;
         if divisor == 0 {
             return None;
         }
@@ -164,7 +168,8 @@ impl Packed {
         let mut start = 0;
         let mut heads = Vec::with_capacity((rows as usize).div_ceil(BLOCK));
         for first in (0..rows as usize).step_by(BLOCK) {
-            let (slope, intercept) = (take_number(&mut rest)?, take_number(&mut rest)?);
+            let slope = take_number(&mut rest)?;
+            let intercept = take_number(&mut rest)?;
             let (bits, after) = rest.split_first()?;
             rest = after;
             let count = BLOCK.min(rows as usize - first);
@@ -323,7 +328,8 @@ impl Packed {
             if self.has_steps() && part.len() > SINGLE_MAX {
                 let mut steps = [0; BLOCK];
                 self.read_steps(row / BLOCK, &mut steps);
-                let (pairs, least) = (part.iter_mut().zip(steps.get(at..).unwrap_or_default()), self.least);
+                let pairs = part.iter_mut().zip(steps.get(at..).unwrap_or_default());
+                let least = self.least;
                 // Vector instructions multiply only 32-bit factors.
                 match u32::try_from(self.divisor) {
                     Ok(divisor) => pairs.for_each(|(to, step)| *to = least.wrapping_add(u64::from(*step) * u64::from(divisor))),
@@ -358,7 +364,10 @@ impl Packed {
         if head.slope == 0
             && let Some(padded) = data.get(..head.bytes().len() + size_of::<u64>())
         {
-            let (bits, mask, least, divisor) = (usize::from(head.bits), mask(head.bits), self.number(head.intercept), self.divisor);
+            let bits = usize::from(head.bits);
+            let mask = mask(head.bits);
+            let least = self.number(head.intercept);
+            let divisor = self.divisor;
             for (at, to) in places {
                 let word = padded[at.wrapping_mul(bits) / 8..].first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
                 *to = least.wrapping_add((word >> (at.wrapping_mul(bits) % 8) & mask).wrapping_mul(divisor));

@@ -121,7 +121,8 @@ impl ShardSchema {
     /// Returns the terms to index for a completion input; none if it has no tokens.
     fn suggestion_entries(&self, number: u32, input: &str, weight: u32, tokenizers: &TokenizerManager) -> Vec<String> {
         let Some(leaf) = self.mapping.leaf(number) else { return Vec::new() };
-        let (options, mut units) = (leaf.options(), 0);
+        let options = leaf.options();
+        let mut units = 0;
         let within = |letter: &char| {
             units += letter.len_utf16();
             units <= options.max_input_length

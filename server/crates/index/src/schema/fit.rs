@@ -26,7 +26,8 @@ impl ShardSchema {
     /// Returns the path of a leaf whose field holds another kind of value, or other tokens, than its mapping says.
     pub fn mistyped_leaf(&self) -> Option<&str> {
         (0..).zip(self.mapping.leaves()).find_map(|(number, leaf)| {
-            let (stored, mapped) = (self.type_of_field(self.leaf_field(number)?), type_of(leaf, true, AnalyzerRegistry::built_in())?);
+            let stored = self.type_of_field(self.leaf_field(number)?);
+            let mapped = type_of(leaf, true, AnalyzerRegistry::built_in())?;
             (essence(stored) != essence(&mapped)).then_some(&*leaf.path)
         })
     }
@@ -54,7 +55,8 @@ mod tests {
     #[test]
     fn a_schema_is_replaced_if_a_field_is_dropped_or_retyped() {
         let mapping = |properties: &Value| Arc::new(Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap());
-        let (keyword, long) = (json!({"type": "keyword"}), json!({"type": "long"}));
+        let keyword = json!({"type": "keyword"});
+        let long = json!({"type": "long"});
         let stored = ShardSchema::derive(mapping(&json!({"a": keyword})), None).with_origins();
         for (properties, is_replaced, mistyped) in [
             (json!({"a": keyword}), false, None),

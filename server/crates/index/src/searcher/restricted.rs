@@ -124,7 +124,8 @@ impl ShardSearcher {
         let whole = &self.schema;
         let mapping = Arc::new(rules.narrow(whole.mapping()));
         let kept: HashSet<&str> = mapping.leaves().iter().map(|leaf| &*leaf.path).collect();
-        let (mut hidden, mut masked) = (HashSet::new(), Vec::new());
+        let mut hidden = HashSet::new();
+        let mut masked = Vec::new();
         for (number, leaf) in (0..).zip(whole.mapping().leaves()) {
             if !kept.contains(&*leaf.path) {
                 hidden.extend(whole.leaf_field(number).into_iter().chain(whole.second_field(number)));

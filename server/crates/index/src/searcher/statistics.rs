@@ -95,7 +95,8 @@ fn read_postings(
     option: IndexRecordOption,
     counts: &dyn Fn(DocId) -> bool,
 ) -> io::Result<PostingSums> {
-    let (mut blocks, mut sums) = (index.read_block_postings_from_terminfo(info, option)?, PostingSums::default());
+    let mut blocks = index.read_block_postings_from_terminfo(info, option)?;
+    let mut sums = PostingSums::default();
     while !blocks.docs().is_empty() {
         for (at, _) in blocks.docs().iter().enumerate().filter(|(_, doc)| counts(**doc)) {
             sums.documents += 1;

@@ -141,7 +141,8 @@ fn skip_index(blocks: &[Extent]) -> Vec<u8> {
         let mut groups = Vec::new();
         let mut before = Extent::default();
         for group in checkpoints.chunks(GROUP_CHECKPOINTS) {
-            let (start, first_doc) = (layer.len(), before.docs);
+            let start = layer.len();
+            let first_doc = before.docs;
             [group.len() as u64, before.docs.into(), before.bytes].into_iter().for_each(|number| put_number(&mut layer, number));
             for checkpoint in group {
                 put_number(&mut layer, checkpoint.docs.into());

@@ -87,7 +87,9 @@ fn merge_with_both(schema: Schema, sources: &[Source<'_>], from: Compressor, to:
 
 #[test]
 fn full_sparse_and_multi_valued_fields_are_merged_as_tantivy_merges_them() {
-    let (full, sparse, several) = (seeded_documents(300, &[1]), seeded_documents(200, &[0, 0, 0, 1]), seeded_documents(260, &[0, 1, 3]));
+    let full = seeded_documents(300, &[1]);
+    let sparse = seeded_documents(200, &[0, 0, 0, 1]);
+    let several = seeded_documents(260, &[0, 1, 3]);
     let empty = seeded_documents(3, &[0]);
     let all = |_| true;
     let cases: [&[Source<'_>]; 5] = [

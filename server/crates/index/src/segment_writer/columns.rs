@@ -105,7 +105,9 @@ fn put_index(bytes: &mut Vec<u8>, docs: &[DocId], max_doc: DocId) -> io::Result<
         return if is_full { serialize_column_index(SerializableColumnIndex::Full, bytes) } else { put_docs(bytes, docs, max_doc) };
     }
     // tantivy does not export this kind of index. It is that of the documents with values, and where the values of each begin and end.
-    let (mut with_values, mut offsets, mut end) = (Vec::new(), vec![0], 0);
+    let mut with_values = Vec::new();
+    let mut offsets = vec![0];
+    let mut end = 0;
     for of_doc in docs.chunk_by(|one, next| one == next) {
         end += of_doc.len() as u64;
         with_values.push(of_doc[0]);

@@ -164,8 +164,10 @@ impl FieldTerms {
             *number = self.slots[self.slot_of(waiting.hash)].number;
         }
         self.fetch(numbers);
-        let (mut waiting, mut texts) = (std::mem::take(&mut self.waiting), std::mem::take(&mut self.waiting_texts));
-        let (mut rest, mut number) = (texts.as_slice(), FREE.number);
+        let mut waiting = std::mem::take(&mut self.waiting);
+        let mut texts = std::mem::take(&mut self.waiting_texts);
+        let mut rest = texts.as_slice();
+        let mut number = FREE.number;
         for Waiting { hash, length, is_repeat, occurrence } in waiting.drain(..) {
             if !is_repeat {
                 let (text, behind) = rest.split_at(usize::from(length));

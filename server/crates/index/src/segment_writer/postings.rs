@@ -152,7 +152,8 @@ impl InvertedField<'_> {
     pub(crate) fn end_term(&mut self, term: &[u8]) -> io::Result<()> {
         let doc_freq = std::mem::take(&mut self.documents);
         if doc_freq > 0 {
-            let (postings_start, positions_start) = (self.postings_end(), self.positions_end());
+            let postings_start = self.postings_end();
+            let positions_start = self.positions_end();
             self.for_frequent_term.as_mut().unwrap_or(&mut self.for_rare_terms).close_term(doc_freq, &mut self.postings)?;
             self.positions.as_mut().map_or(Ok(()), PositionSerializer::close_term)?;
             let postings_range = postings_start..self.postings_end();
@@ -192,7 +193,8 @@ pub(super) struct Groups {
 impl Groups {
     /// Groups occurrences by their keys, which are less than `keys`.
     pub(super) fn of(keyed: impl Iterator<Item = (u32, Occurrence)> + Clone, keys: usize) -> Self {
-        let (mut ends, mut total) = (vec![0_u32; keys], 0);
+        let mut ends = vec![0_u32; keys];
+        let mut total = 0;
         keyed.clone().for_each(|(key, _)| ends[key as usize] += 1);
         // Each group is empty at first, and ends where it begins.
         for end in &mut ends {

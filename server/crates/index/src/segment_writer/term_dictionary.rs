@@ -41,8 +41,10 @@ impl<'f> TermDictionary<'f> {
 
     fn end_block(&mut self) {
         let (Some((first, others)), Some(last)) = (self.block.split_first(), self.block.last()) else { return };
-        let (postings, positions) = (first.postings_range.start, first.positions_range.start);
-        let (postings_bytes, positions_bytes) = (last.postings_range.end - postings, last.positions_range.end - positions);
+        let postings = first.postings_range.start;
+        let positions = first.positions_range.start;
+        let postings_bytes = last.postings_range.end - postings;
+        let positions_bytes = last.positions_range.end - positions;
         let documents_max = others.iter().map(|info| info.doc_freq as usize).max().unwrap_or(0);
         let [documents_bits, postings_bits, positions_bits] = [documents_max, postings_bytes, positions_bytes].map(bits_of);
         self.headers.extend((self.packed.len() as u64).to_le_bytes());

@@ -212,7 +212,8 @@ fn a_value_of_another_type_than_its_field_is_left_out_unless_both_are_numbers() 
         let segment = writer.finish()?;
         Ok(["term", "idx", "fast"].map(|extension| read(&segment, extension)))
     };
-    let (long, text) = (|| IndexValue::Long(1), || IndexValue::Text("a".into()));
+    let long = || IndexValue::Long(1);
+    let text = || IndexValue::Text("a".into());
     let without = files(&[(11, text())]).unwrap();
     for (field, value) in [(0, long()), (1, long()), (3, text()), (3, IndexValue::Bool(true)), (6, long()), (7, text())] {
         assert_eq!(files(&[(field, value), (11, text())]).unwrap(), without, "{field}");

@@ -29,7 +29,8 @@ pub(crate) const CODED_INPUTS: &[u8; 63] = b"te/oasripcnw.hlm-du012g=:bf3y5&_4v9
 
 /// The code of each input; 0 if it has none.
 static INPUT_CODES: [u8; 256] = {
-    let (mut codes, mut at) = ([0; 256], 0);
+    let mut codes = [0; 256];
+    let mut at = 0;
     while at < CODED_INPUTS.len() {
         codes[CODED_INPUTS[at] as usize] = at as u8 + 1;
         at += 1;
@@ -274,7 +275,8 @@ fn put_narrow(bytes: &mut Vec<u8>, number: u64, width: u8) {
 
 #[inline]
 fn put_link(nodes: &mut Nodes, input: u8, target: u64) {
-    let (distance, code) = (distance(nodes.end(), target), INPUT_CODES[usize::from(input)]);
+    let distance = distance(nodes.end(), target);
+    let code = INPUT_CODES[usize::from(input)];
     let bytes = &mut nodes.bytes;
     let is_near = distance == 1;
     if !is_near {
@@ -288,7 +290,8 @@ fn put_link(nodes: &mut Nodes, input: u8, target: u64) {
 }
 
 fn put_node(nodes: &mut Nodes, is_final: bool, transitions: &[Transition]) {
-    let (start, count) = (nodes.end(), transitions.len());
+    let start = nodes.end();
+    let count = transitions.len();
     let bytes = &mut nodes.bytes;
     let distances = || transitions.iter().rev().map(|transition| distance(start, transition.target));
     let distance_width = distances().max().map_or(0, width_of);

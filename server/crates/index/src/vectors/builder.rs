@@ -33,7 +33,9 @@ pub(super) fn build_in_parts(
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Option<Vec<u32>> {
     super::usage::GRAPH_BUILDS.count();
-    let (mut upper_starts, mut upper_lists, mut pending) = (vec![0], 0, Vec::new());
+    let mut upper_starts = vec![0];
+    let mut upper_lists = 0;
+    let mut pending = Vec::new();
     for node in 0..points.count() as u32 {
         let kept = base.and_then(|base| base.old_ordinal(node).map(|old| base.graph.top_level(old)));
         upper_lists += kept.unwrap_or_else(|| random_level(node, points.info.m));

@@ -156,7 +156,8 @@ impl<'g, L: Link> Graph<'g, L> {
     }
 
     pub(super) fn list(&self, node: u32, level: usize) -> &'g [L] {
-        let (m, count) = (self.points.info.m, self.upper_starts.len() - 1);
+        let m = self.points.info.m;
+        let count = self.upper_starts.len() - 1;
         let node = node as usize;
         let (first, length) = match level {
             0 => (node * 2 * m, 2 * m),

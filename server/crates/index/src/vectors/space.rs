@@ -20,7 +20,8 @@ impl<'v> Point<'v> {
 
     /// Returns the distance from a vector of equal length. Lower is nearer, also for the inner product, which is negated.
     pub fn distance(self, space: SpaceType, other: Point<'_>) -> f32 {
-        let (a, b) = (self.floats, other.floats);
+        let a = self.floats;
+        let b = other.floats;
         match space {
             SpaceType::L2 => sum(a, b, |x, y| (x - y) * (x - y)),
             SpaceType::L1 => sum(a, b, |x, y| (x - y).abs()),

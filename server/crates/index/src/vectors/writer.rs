@@ -144,7 +144,8 @@ impl VectorsPlugin {
         if fields.is_empty() {
             return Ok(());
         }
-        let (mut file, mut bases) = (SectionWriter::create(target, VECTORS)?, BTreeMap::new());
+        let mut file = SectionWriter::create(target, VECTORS)?;
+        let mut bases = BTreeMap::new();
         for (field, info) in fields {
             let of_field = sources.iter().map(|all| all.iter().find(|vectors| vectors.info.field == field));
             let Concatenated { rows, docs, base } = concatenate(info, readers.iter().zip(of_field))?;

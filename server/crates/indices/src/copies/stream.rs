@@ -1,9 +1,9 @@
 //! The primary's end of the replication stream to one replica.
 
 use super::routing_of;
+use crate::history::operations::to_wire;
 use crate::recovery::peer;
 use crate::{IndicesService, ShardKey};
-use crate::history::operations::to_wire;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::ShardCalls;

@@ -104,7 +104,8 @@ pub struct WaitStats {
 impl Confirmations {
     /// Returns the followers of a local primary.
     pub fn of(&self, shard: &Arc<IndexShard>) -> Arc<ShardFollowers> {
-        let (key, history) = ((shard.shard_id().index_uuid.clone(), shard.shard_id().shard), shard.history().history);
+        let key = (shard.shard_id().index_uuid.clone(), shard.shard_id().shard);
+        let history = shard.history().history;
         let mut shards = self.shards.lock();
         if let Some(entry) = shards.get(&key).filter(|entry| entry.shard.as_ptr() == Arc::as_ptr(shard) && entry.history == history) {
             return Arc::clone(&entry.followers);
@@ -186,14 +187,18 @@ impl ShardFollowers {
     /// # Errors
     /// The shard has too many followers.
     pub(super) fn connect(self: &Arc<Self>, follower: FollowerIndex, confirmed: SeqNo, heartbeat: Arc<Heartbeat>) -> Result<Connection> {
-        let (mut stream, prompt, replaced) = (None, Arc::<Notify>::default(), Arc::<Notify>::default());
+        let mut stream = None;
+        let prompt = Arc::<Notify>::default();
+        let replaced = Arc::<Notify>::default();
         self.links.send_modify(|links| {
             let next = links.iter().map(|link| link.stream + 1).max().unwrap_or(0);
             let is_full = links.len() >= LINKS_MAX;
             links.iter().filter(|link| link.follower.is(&follower)).for_each(|link| link.replaced.notify_one());
             links.retain(|link| !link.follower.is(&follower) && (link.is_open || !is_full));
             if links.len() < LINKS_MAX {
-                let (heartbeat, prompt, replaced) = (Arc::clone(&heartbeat), Arc::clone(&prompt), Arc::clone(&replaced));
+                let heartbeat = Arc::clone(&heartbeat);
+                let prompt = Arc::clone(&prompt);
+                let replaced = Arc::clone(&replaced);
                 links.push(Link { follower, confirmed, is_open: true, heard: heartbeat.hear(), heartbeat, prompt, replaced, stream: next });
                 stream = Some(next);
             }
@@ -336,7 +341,9 @@ mod tests {
     async fn a_stream_ends_after_its_turn_when_its_follower_opens_another() {
         let followers = Arc::<ShardFollowers>::default();
         let connect = |index_uuid| followers.connect(west(index_uuid), SeqNo(0), Arc::default()).unwrap();
-        let (other, old, new) = (connect("b"), connect("a"), connect("a"));
+        let other = connect("b");
+        let old = connect("a");
+        let new = connect("a");
         let began = clock::now();
         assert!(clock::timeout(2 * TURN_MIN, old.wait_until_replaced()).await.is_some());
         assert!(elapsed(began) >= TURN_MIN);

@@ -28,7 +28,8 @@ pub type PinnedDeltas = Pins<(ShardKey, Arc<DeltaSource>)>;
 
 /// Creates an empty registry of delta sources.
 pub(crate) fn pinned_deltas() -> PinnedDeltas {
-    let (many, gone) = ("shards are the sources of deltas", "the state is no longer pinned");
+    let many = "shards are the sources of deltas";
+    let gone = "the state is no longer pinned";
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
@@ -52,7 +53,8 @@ pub async fn compare(
         return calls.compare_history(request, context.remaining()).await;
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
-    let (theirs, end) = (read_lineage(&request.lineage)?, SeqNo(request.max_seq_no));
+    let theirs = read_lineage(&request.lineage)?;
+    let end = SeqNo(request.max_seq_no);
     let here = shard.history();
     let lineage = if here.history == theirs.history { Bytes::new() } else { to_bytes(&here.lineage)? };
     Ok(wire::CompareHistoryResponse { lineage, ..compared(&here, &theirs, end) })
@@ -61,7 +63,8 @@ pub async fn compare(
 /// Compares the local history with that of a copy whose translog ends at `end`. A pure function.
 fn compared(here: &HistoryState, theirs: &Lineage, end: SeqNo) -> wire::CompareHistoryResponse {
     let shared = here.lineage.last_shared(here.global_checkpoint, theirs, end);
-    let (whole, alike) = (shared == Some(end), here.history == theirs.history);
+    let whole = shared == Some(end);
+    let alike = here.history == theirs.history;
     let at_fork = here.lineage.forks.iter().any(|fork| Some(fork.fork) == shared);
     wire::CompareHistoryResponse {
         shared: shared.map(|shared| shared.0),
@@ -114,7 +117,8 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
             is_replica,
         })
         .await?;
-    let (begin, stats) = (source.begin(), shard.stats());
+    let begin = source.begin();
+    let stats = shard.stats();
     let document_bytes = stats.index_bytes() / stats.docs.max(1);
     let answer = wire::BeginDeltaResponse {
         pin_id: 0,

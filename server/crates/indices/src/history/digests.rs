@@ -29,7 +29,8 @@ pub type PinnedSearchers = Pins<(ShardKey, ShardSearcher)>;
 
 /// Creates an empty registry of pinned searchers.
 pub(crate) fn pinned_searchers() -> PinnedSearchers {
-    let (many, gone) = ("shards are being compared", "the searcher is no longer kept");
+    let many = "shards are being compared";
+    let gone = "the searcher is no longer kept";
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
@@ -50,7 +51,8 @@ pub async fn pin(services: &HistoryServices, context: &Context, request: wire::P
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
     shard.refresh().await?;
     let searcher = shard.searcher();
-    let (checkpoint, history_id) = (searcher.checkpoint.0, shard.history().history.to_string());
+    let checkpoint = searcher.checkpoint.0;
+    let history_id = shard.history().history.to_string();
     let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher), None)?;
     // A cluster of 0.13 asks for digests by another hash unless it is told this.
     Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id, knows_murmur: true })

@@ -50,9 +50,7 @@ impl PinnedCommit {
         }
         let (shard, _) = services.indices.active_primary(&self.shard)?;
         match shard.leases().into_iter().find(|lease| lease.id == self.lease_id) {
-            Some(lease) => {
-                super::leases::unless_disk_is_full(shard.renew_lease(&lease.id, lease.retaining_seq_no, &lease.source).await)
-            }
+            Some(lease) => super::leases::unless_disk_is_full(shard.renew_lease(&lease.id, lease.retaining_seq_no, &lease.source).await),
             None => Ok(()),
         }
     }
@@ -60,7 +58,8 @@ impl PinnedCommit {
 
 /// Creates an empty registry of pinned commits.
 pub(crate) fn pinned_commits() -> PinnedCommits {
-    let (many, gone) = ("copies of shards are being made", "the commit is no longer pinned");
+    let many = "copies of shards are being made";
+    let gone = "the commit is no longer pinned";
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
@@ -94,10 +93,12 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     let commit = lease_and_acquire(&shard, &request).await?;
     let files =
         commit.files.iter().map(|file| wire::FileInfo { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect();
-    let (lineage, leases) = (to_bytes(&commit.lineage)?, to_bytes(&shard.leases())?);
+    let lineage = to_bytes(&commit.lineage)?;
+    let leases = to_bytes(&shard.leases())?;
     let lowest_retained = shard.history().lowest_retained.0;
     let log_bytes = if request.whole_log { shard.history_bytes() } else { 0 };
-    let (checkpoint, op_term) = (commit.checkpoint.0, commit.op_term.0);
+    let checkpoint = commit.checkpoint.0;
+    let op_term = commit.op_term.0;
     let pinned = PinnedCommit {
         files: commit,
         shard: shard_key(request.shard.as_ref()),

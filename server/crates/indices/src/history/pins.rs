@@ -92,7 +92,8 @@ impl<T: Clone> Pins<T> {
     /// [`Error::Rejected`] if the registry is full.
     pub(super) fn add(&self, value: T, holder: Option<Holder>) -> Result<u64> {
         self.expire();
-        let (mut inner, accessed) = (self.inner.lock(), clock::now());
+        let mut inner = self.inner.lock();
+        let accessed = clock::now();
         self.make_room_in(&mut inner, holder.as_ref(), accessed)?;
         let id = rng::next_u64();
         inner.insert(id, Pin { value, accessed, holder });
@@ -159,7 +160,8 @@ mod tests {
 
     #[test]
     fn a_pin_gives_way_only_when_its_holder_has_stopped_keeping_it_alive() {
-        let (pins, before) = (pins(2), clock::now());
+        let pins = pins(2);
+        let before = clock::now();
         let [files, delta] = [holder("files", false), holder("delta", true)].map(|holder| pins.add(1, Some(holder)).unwrap());
         let make_room = |now| pins.make_room_in(&mut pins.inner.lock(), Some(&holder("next", true)), now);
         assert!(make_room(before + SILENCE_MAX / 2).is_err());

@@ -73,7 +73,8 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
         let mut states = indices.cluster.watch();
         let mut changes = indices.changes.subscribe();
         let mut before: Option<Arc<ClusterState>> = None;
-        let (mut looked, mut seen) = (clock::now(), None);
+        let mut looked = clock::now();
+        let mut seen = None;
         let mut deleted = BTreeSet::new();
         if let Err(error) = indices.find_set_aside().await {
             log::warn!(%error, "the data that restores have replaced was not found");
@@ -153,7 +154,8 @@ fn desired_copies(indices: &IndicesService, cluster: &ClusterState, scope: &Scop
             };
             let mut others_in_sync = index.shards.get(shard as usize).map(|shard| shard.in_sync.clone()).unwrap_or_default();
             others_in_sync.remove(&id);
-            let (index, session) = (Arc::clone(index), mine.session);
+            let index = Arc::clone(index);
+            let session = mine.session;
             let forced_empty = mine.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::ForcedEmptyPrimary);
             let key = (index.uuid.clone(), shard);
             let limits = Limits::of(cluster, &index, shard);

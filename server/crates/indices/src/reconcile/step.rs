@@ -1,7 +1,7 @@
 //! Picks the next step for one shard copy, from what the cluster state wants and what the node has.
 
-use crate::delay::Limits;
 use crate::Role;
+use crate::delay::Limits;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{AllocationId, HistoryId, PrimaryTerm, SessionId};
@@ -114,7 +114,9 @@ mod tests {
             overridden_values: Default::default(),
             stays_replicated: false,
         };
-        let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));
+        let index = Arc::new(index);
+        let allocation_id = AllocationId("a".into());
+        let session = session.map(SessionId);
         Desired {
             index,
             shard: 0,

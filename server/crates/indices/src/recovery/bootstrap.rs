@@ -73,7 +73,8 @@ pub async fn copy(
     (progress, pace): (&RecoveryProgress, &RecoveryThrottle),
 ) -> Result<Arc<IndexShard>> {
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
-    let (began, mut damaged) = (clock::now(), 0);
+    let began = clock::now();
+    let mut damaged = 0;
     let earlier = EarlierAttempts::default();
     loop {
         let error = match attempt(cluster, remotes, source, open, (progress, pace), &earlier).await {

@@ -47,10 +47,13 @@ pub(super) async fn resync(
     let (prepared, mapping) = prepared?;
     let switched = own.switch_generation(&prepared, OpenShard { mapping, ..(replica.open)()? }).await?;
     replica.progress.end();
-    let (index, number, report) = (&replica.index.name, replica.shard, &prepared.report);
+    let index = &replica.index.name;
+    let number = replica.shard;
+    let report = &prepared.report;
     log::info!(index, shard = number, bytes_moved = report.bytes_moved, "delta resync from the primary completed");
     if let Some(saved) = &report.saved {
-        let (dropped, saved) = (report.dropped, saved.display());
+        let dropped = report.dropped;
+        let saved = saved.display();
         log::warn!(index, shard = number, dropped, %saved, "documents that the primary lacks were saved to a file");
     }
     Ok(switched)
@@ -71,7 +74,9 @@ async fn prepare(
     });
     let mapping = known.await.ok_or_else(|| Error::ShardNotReady { reason: "the mapping of the primary is not known yet".into() })?;
     let (lowest, leases) = pinned.retained()?;
-    let (folder, lineage, checkpoint) = ((replica.open)()?.path, begin.lineage.clone(), begin.checkpoint);
+    let folder = (replica.open)()?.path;
+    let lineage = begin.lineage.clone();
+    let checkpoint = begin.checkpoint;
     let log = blocking::run(move || CopiedLog::beside(&folder, &lineage, lowest.min(checkpoint.next()), leases)).await?;
     copy_log(calls, shard, &begin.lineage.history, log, checkpoint).await?;
     let order = DeltaOptions { id: DELTA_ID, mapping: Arc::clone(&mapping), saved: replica.saved.clone(), whole_log: true };

@@ -154,7 +154,8 @@ impl Copying<'_> {
         let leases: Vec<RetentionLease> = serde_json::from_slice(&commit.leases)
             .map_err(|error| Error::Corrupt { reason: format!("the leases of the other copy cannot be read: {error}") })?;
         let path = (self.open)()?.path;
-        let (checkpoint, own) = (SeqNo(commit.checkpoint), lineage.clone());
+        let checkpoint = SeqNo(commit.checkpoint);
+        let own = lineage.clone();
         let from = SeqNo(commit.lowest_retained).min(checkpoint.next());
         let log = blocking::run(move || CopiedLog::create(&path, &own, from, leases)).await?;
         copy_log(self.calls, &self.shard, &lineage.history, log, checkpoint).await

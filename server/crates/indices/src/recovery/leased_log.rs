@@ -37,7 +37,8 @@ pub async fn build(
     begin: &DeltaBegin,
     mut leases: Vec<RetentionLease>,
 ) -> Result<bool> {
-    let (shared, lineage) = (begin.shared, begin.lineage.clone());
+    let shared = begin.shared;
+    let lineage = begin.lineage.clone();
     // A follower that has more than the shared history will give that up.
     leases.iter_mut().for_each(|lease| lease.retaining_seq_no = lease.retaining_seq_no.min(shared.next()));
     let from = leases.iter().map(|lease| lease.retaining_seq_no).fold(shared.next(), SeqNo::min);

@@ -98,7 +98,8 @@ impl Filling<'_> {
         let metadata = self.target.shards.get(self.shard as usize).ok_or_else(|| Error::internal("a shard without metadata"))?;
         store.begin_resize(metadata.history.clone(), metadata.primary_term).await?;
         if self.target.number_of_shards() > self.source.number_of_shards() {
-            let (target, shard) = (self.target.clone(), self.shard);
+            let target = self.target.clone();
+            let shard = self.shard;
             let belongs = move |id: &str, routing: Option<&str>| document_routing::shard_of(&target, id, routing) == shard;
             self.progress.add_operations(store.keep_only(Arc::new(belongs)).await?);
         }
@@ -153,7 +154,8 @@ impl Filling<'_> {
     }
 
     async fn copy(&self, number: u32, open: Open<'_>, earlier: &EarlierAttempts) -> Result<Arc<IndexShard>> {
-        let (cluster, source) = (&self.indices.cluster, self.source);
+        let cluster = &self.indices.cluster;
+        let source = self.source;
         let state = cluster.state();
         let primary = state.primary(&source.uuid, number).filter(|copy| copy.is_started());
         let Some(node) = primary.and_then(|copy| state.nodes.get(copy.node.as_ref()?)) else {

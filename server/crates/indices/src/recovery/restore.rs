@@ -80,7 +80,8 @@ async fn attempt(
     metadata: &ShardMetadata,
     progress: &RecoveryProgress,
 ) -> Result<Arc<IndexShard>> {
-    let (repository, history) = (indices.repositories.get(&indices.cluster.state(), &source.repository).await?, metadata.history.clone());
+    let repository = indices.repositories.get(&indices.cluster.state(), &source.repository).await?;
+    let history = metadata.history.clone();
     if let Some(replay) = &source.replay {
         let reader = indices.archive_reader.get().ok_or_else(|| Error::internal("this node cannot read an archive"))?;
         let wanted = ArchivedShard { repository, restore: &source.restore, replay, states: indices.cluster.watch(), progress };
@@ -131,7 +132,8 @@ pub async fn copy_commit(
     let began = clock::now();
     let mut outage: Option<(u64, Instant)> = None;
     let should_retry = |error: &Error| {
-        let (arrived, now) = (progress.bytes_recovered(), clock::now());
+        let arrived = progress.bytes_recovered();
+        let now = clock::now();
         let deadline = match outage {
             Some((arrived_before, deadline)) if arrived <= arrived_before => deadline,
             _ => outage.insert((arrived, now + (now - began).min(OUTAGE_TIMEOUT))).1,

@@ -109,7 +109,9 @@ mod tests {
             global_checkpoint: SeqNo(20),
             lowest_retained: SeqNo(lowest),
         };
-        let (same, old, other) = (lineage(&[(0, 1), (10, 2)]), lineage(&[(0, 1)]), Lineage::new(HistoryId("x".into())));
+        let same = lineage(&[(0, 1), (10, 2)]);
+        let old = lineage(&[(0, 1)]);
+        let other = Lineage::new(HistoryId("x".into()));
         // (primary's lowest retained; replica's lineage, end, global checkpoint, lowest retained; lowest lease; expected start)
         let table = [
             (0, &same, 15, 12, 0, None, Some(16)),

@@ -69,7 +69,8 @@ impl Flow {
             ends.sort();
         }
         let [(first, first_port), (second, second_port)] = ends;
-        let (seed, ports) = (self.seed.to_be_bytes(), [first_port.to_be_bytes(), second_port.to_be_bytes()].concat());
+        let seed = self.seed.to_be_bytes();
+        let ports = [first_port.to_be_bytes(), second_port.to_be_bytes()].concat();
         let bytes = [seed.to_vec(), first, second, vec![protocol, 0], ports].concat();
         Ok(Some(format!("1:{}", BASE64_STANDARD.encode(sha1_smol::Sha1::from(bytes).digest().bytes()))))
     }
@@ -83,7 +84,8 @@ impl Flow {
             let known = PROTOCOLS.iter().map(|(_, known)| *known).find(|known| i32::from(*known) == number);
             return if known.is_some() { Ok(known) } else { fail(format!("unsupported iana protocol number [{number}]")) };
         }
-        let (by_number, by_name) = (&self.protocol_number, &self.protocol_name);
+        let by_number = &self.protocol_number;
+        let by_name = &self.protocol_name;
         let name = present!(
             self,
             text(document, by_name)?,
@@ -106,7 +108,8 @@ impl Flow {
 
     /// Returns the ports, and `true` because the flow is bidirectional.
     fn ports(&self, document: &Document) -> Result<Option<([u16; 2], bool)>> {
-        let (mut ports, both) = ([0; 2], "both source port and destination port");
+        let mut ports = [0; 2];
+        let both = "both source port and destination port";
         for (port, path) in ports.iter_mut().zip(&self.ports) {
             let number = present!(self, integer(document, path)?, "{} cannot be null, but port in the field path [{}] is null", both, path);
             let Ok(number) = u16::try_from(number) else {

@@ -14,7 +14,8 @@ type Conversion = fn(&Value) -> Result<Value>;
 
 pub(super) fn convert(config: &mut Config<'_>) -> Result<Change> {
     let field = Field::read(config)?;
-    let (target, given) = (field.target(config)?, config.text("type")?);
+    let target = field.target(config)?;
+    let given = config.text("type")?;
     let name = given.to_lowercase();
     let conversion: Conversion = match name.as_str() {
         "integer" => |value| number(value, "integer", |text| i32::try_from(parse_integer(text)?).ok().map(Value::Int)),
@@ -101,7 +102,9 @@ fn auto_convert(text: &str) -> Option<Value> {
 }
 
 pub(super) fn json(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target, to_root) = (config.text("field")?, config.optional_text("target_field")?, config.flag("add_to_root")?);
+    let field = config.text("field")?;
+    let target = config.optional_text("target_field")?;
+    let to_root = config.flag("add_to_root")?;
     if to_root && target.is_some() {
         return Err(config.refuse("target_field", "Cannot set a target field while also setting `add_to_root` to true"));
     }
@@ -131,7 +134,8 @@ pub(super) fn json(config: &mut Config<'_>) -> Result<Change> {
 
 pub(super) fn sort(config: &mut Config<'_>) -> Result<Change> {
     let field = Field::required(config)?;
-    let (target, order) = (field.target(config)?, config.text_or("order", "asc")?);
+    let target = field.target(config)?;
+    let order = config.text_or("order", "asc")?;
     if order != "asc" && order != "desc" {
         return Err(config.refuse("order", &format!("Sort direction [{order}] not recognized. Valid values are: [asc, desc]")));
     }

@@ -17,7 +17,8 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let quote = character(config, "quote", "\"", "quote has to be single character like \" or '")?;
     let separator = character(config, "separator", ",", "separator has to be single character like , or ;")?;
     let dialect = Dialect { separator, quote, trims: config.flag("trim")? };
-    let (empty, targets) = (config.get("empty_value").cloned(), config.texts("target_fields")?);
+    let empty = config.get("empty_value").cloned();
+    let targets = config.texts("target_fields")?;
     if targets.is_empty() {
         return Err(config.refuse("target_fields", "target fields list can't be empty"));
     }
@@ -43,7 +44,8 @@ impl Dialect {
     fn values(&self, line: &str, count: usize) -> Result<Vec<String>> {
         let is_blank = |letter: char| (letter == ' ' || letter == '\t') && letter != self.separator;
         let offset = |rest: &str| line[..line.len() - rest.len()].encode_utf16().count();
-        let (mut values, mut rest) = (Vec::new(), line);
+        let mut values = Vec::new();
+        let mut rest = line;
         while values.len() < count {
             let start = rest.trim_start_matches(is_blank);
             if start.is_empty() {

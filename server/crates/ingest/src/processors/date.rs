@@ -16,7 +16,8 @@ use tandem_mapping::field_types::{DateFormat, Moment, Rounding, parse_zone};
 const PATTERN_BYTES_MAX: usize = 1_000;
 
 pub(super) fn date(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (config.text("field")?, config.text_or("target_field", "@timestamp")?);
+    let field = config.text("field")?;
+    let target = config.text_or("target_field", "@timestamp")?;
     let formats = config.texts("formats")?;
     let parser = Parser::new(config, &formats)?;
     let name = config.text_or("output_format", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")?;
@@ -31,12 +32,16 @@ pub(super) fn date(config: &mut Config<'_>) -> Result<Change> {
 
 pub(super) fn date_index_name(config: &mut Config<'_>) -> Result<Change> {
     let formats = config.optional_texts("date_formats")?.unwrap_or_else(|| vec!["yyyy-MM-dd'T'HH:mm:ss.SSSXX".to_owned()]);
-    let (parser, field) = (Parser::new(config, &formats)?, config.text("field")?);
-    let (prefix, rounding) = (Template::new(&config.text_or("index_name_prefix", "")?)?, config.template("date_rounding")?);
+    let parser = Parser::new(config, &formats)?;
+    let field = config.text("field")?;
+    let prefix = Template::new(&config.text_or("index_name_prefix", "")?)?;
+    let rounding = config.template("date_rounding")?;
     let pattern = Template::new(&config.text_or("index_name_format", "yyyy-MM-dd")?)?;
     change(move |document| {
         let Parsed { moment, zone, zone_id, .. } = parser.parse(document, &field)?;
-        let (prefix, rounding, pattern) = (prefix.render(document)?, rounding.render(document)?, pattern.render(document)?);
+        let prefix = prefix.render(document)?;
+        let rounding = rounding.render(document)?;
+        let pattern = pattern.render(document)?;
         let day = date_format(&pattern)?.print_moment_in(moment, &zone);
         // Date math, which the write path resolves as it does in any index name.
         document.set("_index", format!("<{prefix}{{{day}||/{rounding}{{{pattern}|{zone_id}}}}}>").into())
@@ -92,7 +97,8 @@ enum Format {
 
 impl Parser {
     fn new(config: &mut Config<'_>, formats: &[String]) -> Result<Parser> {
-        let (zone, locale) = (Template::new(&config.text_or("timezone", "UTC")?)?, Template::new(&config.text_or("locale", "")?)?);
+        let zone = Template::new(&config.text_or("timezone", "UTC")?)?;
+        let locale = Template::new(&config.text_or("locale", "")?)?;
         Ok(Parser { formats: formats.iter().map(|name| Format::new(name)).collect(), zone, locale })
     }
 
@@ -100,7 +106,8 @@ impl Parser {
         let value = document.get(path)?;
         let shown = value.to_text()?;
         let unable = |cause: Error| because(format!("unable to parse date [{shown}]"), cause);
-        let (zone_id, locale) = (self.zone.render(document)?, self.locale.render(document)?);
+        let zone_id = self.zone.render(document)?;
+        let locale = self.locale.render(document)?;
         let zone = match zone_id.as_str() {
             "UTC" => TimeZone::UTC,
             id => parse_zone(id).map_err(|error| unable(Error::named("zone_rules_exception", 400, error.to_string())))?,
@@ -161,6 +168,7 @@ impl Format {
 
 /// Parses TAI64N: seconds and nanoseconds in hexadecimal digits. TAI was ten seconds ahead of UTC in 1970.
 fn tai64n(text: &str) -> Option<i64> {
-    let (seconds, nanos) = (i64::from_str_radix(text.get(1..16)?, 16).ok()?, i64::from_str_radix(text.get(16..24)?, 16).ok()?);
+    let seconds = i64::from_str_radix(text.get(1..16)?, 16).ok()?;
+    let nanos = i64::from_str_radix(text.get(16..24)?, 16).ok()?;
     seconds.checked_mul(1_000)?.checked_add(nanos / 1_000_000 - 10_000)
 }

@@ -10,7 +10,9 @@ use tandem_common::{Error, Result};
 const KEYS_MAX: usize = 1_000;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (field, text, separator) = (Field::read(config)?, config.text("pattern")?, config.text_or("append_separator", "")?);
+    let field = Field::read(config)?;
+    let text = config.text("pattern")?;
+    let separator = config.text_or("append_separator", "")?;
     let pattern = Pattern::parse(&text)?;
     change(move |document| {
         let Some(line) = field.text(document, "process it")? else { return Ok(()) };

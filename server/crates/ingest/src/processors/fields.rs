@@ -11,7 +11,8 @@ use tandem_common::{Error, Result, pattern};
 const NO_PATH: &str = "field path cannot be null nor empty";
 
 pub(super) fn set(config: &mut Config<'_>) -> Result<Change> {
-    let (field, value) = (config.template("field")?, ValueTemplate::new(config.required("value")?)?);
+    let field = config.template("field")?;
+    let value = ValueTemplate::new(config.required("value")?)?;
     let overrides = config.optional_flag("override")?.unwrap_or(true);
     let skips_empty = config.flag("ignore_empty_value")? && matches!(value, ValueTemplate::Text(Template::Mustache(..)));
     change(move |document| {
@@ -25,10 +26,12 @@ pub(super) fn set(config: &mut Config<'_>) -> Result<Change> {
 }
 
 pub(super) fn append(config: &mut Config<'_>) -> Result<Change> {
-    let (field, value) = (config.template("field")?, ValueTemplate::new(config.required("value")?)?);
+    let field = config.template("field")?;
+    let value = ValueTemplate::new(config.required("value")?)?;
     let duplicates = if config.optional_flag("allow_duplicates")? == Some(false) { Duplicates::Skip } else { Duplicates::Keep };
     change(move |document| {
-        let (path, value) = (field.render(document)?, value.render(document)?);
+        let path = field.render(document)?;
+        let value = value.render(document)?;
         document.append(&path, value.items().unwrap_or_else(|| vec![value]), duplicates)
     })
 }
@@ -69,7 +72,8 @@ fn remove_one(document: &mut Document, field: &Template, ignore_missing: bool) -
     if path == "_id"
         && let Some(kind) = document.find("_version_type").filter(|kind| kind.as_str() != Some("internal"))
     {
-        let (version, kind) = (document.find("_version").unwrap_or_default().to_text()?, kind.to_text()?);
+        let version = document.find("_version").unwrap_or_default().to_text()?;
+        let kind = kind.to_text()?;
         let reason = "cannot remove metadata field [_id] when specifying external version for the document";
         return fail(format!("{reason}, version: {version}, version_type: {kind}"));
     }
@@ -116,10 +120,13 @@ pub(super) fn remove_by_pattern(config: &mut Config<'_>) -> Result<Change> {
 }
 
 pub(super) fn rename(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (config.template("field")?, config.template("target_field")?);
-    let (ignore_missing, overrides) = (config.flag("ignore_missing")?, config.flag("override_target")?);
+    let field = config.template("field")?;
+    let target = config.template("target_field")?;
+    let ignore_missing = config.flag("ignore_missing")?;
+    let overrides = config.flag("override_target")?;
     change(move |document| {
-        let (path, target) = (field.render(document)?, target.render(document)?);
+        let path = field.render(document)?;
+        let target = target.render(document)?;
         let Some(value) = document.find(&path) else {
             return match path.as_str() {
                 _ if ignore_missing => Ok(()),
@@ -137,11 +144,14 @@ pub(super) fn rename(config: &mut Config<'_>) -> Result<Change> {
 }
 
 pub(super) fn copy(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (config.template("source_field")?, config.template("target_field")?);
-    let (ignore_missing, overrides) = (config.flag("ignore_missing")?, config.flag("override_target")?);
+    let field = config.template("source_field")?;
+    let target = config.template("target_field")?;
+    let ignore_missing = config.flag("ignore_missing")?;
+    let overrides = config.flag("override_target")?;
     let removes = config.flag("remove_source")?;
     change(move |document| {
-        let (path, target) = (field.render(document)?, target.render(document)?);
+        let path = field.render(document)?;
+        let target = target.render(document)?;
         let Some(value) = document.find(&path) else {
             return match path.as_str() {
                 _ if ignore_missing => Ok(()),
@@ -167,7 +177,8 @@ pub(super) fn copy(config: &mut Config<'_>) -> Result<Change> {
 }
 
 pub(super) fn dot_expander(config: &mut Config<'_>) -> Result<Change> {
-    let (field, parent) = (config.text("field")?, config.optional_text("path")?.map(str::to_owned));
+    let field = config.text("field")?;
+    let parent = config.optional_text("path")?.map(str::to_owned);
     let rules = [
         (!field.contains('.'), "field does not contain a dot"),
         (field.starts_with('.') || field.ends_with('.'), "Field can't start or end with a dot"),

@@ -11,11 +11,13 @@ use tandem_common::Result;
 use tandem_common::json::Options;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (fields, excluded) = (names(config, "fields")?, names(config, "exclude_fields")?);
+    let fields = names(config, "fields")?;
+    let excluded = names(config, "exclude_fields")?;
     if !fields.is_empty() && !excluded.is_empty() {
         return Err(config.refuse("fields", "either fields or exclude_fields can be set"));
     }
-    let (target, method) = (config.text_or("target_field", "fingerprint")?, config.text_or("hash_method", "SHA-1@2.16.0")?);
+    let target = config.text_or("target_field", "fingerprint")?;
+    let method = config.text_or("hash_method", "SHA-1@2.16.0")?;
     let hash: fn(&[u8]) -> Vec<u8> = match method.to_uppercase().as_str() {
         "MD5@2.16.0" => |bytes| Md5::digest(bytes).to_vec(),
         "SHA-1@2.16.0" => |bytes| sha1_smol::Sha1::from(bytes).digest().bytes().to_vec(),
@@ -34,7 +36,8 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
                 None if ignore_missing => continue,
                 None => return fail(format!("field [{name}] doesn't exist")),
             };
-            let (mut pending, mut leaves) = (vec![(name, value)], BTreeMap::new());
+            let mut pending = vec![(name, value)];
+            let mut leaves = BTreeMap::new();
             while let Some((path, value)) = pending.pop() {
                 if !value.is_map() {
                     let shown = value.to_hashed_text()?;

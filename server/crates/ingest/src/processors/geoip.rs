@@ -110,8 +110,10 @@ struct Location {
 }
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (Field::read(config)?, config.text_or("target_field", "geoip")?);
-    let (name, first_only) = (config.text_or("database_file", USUAL_DATABASES[0])?, config.optional_flag("first_only")?.unwrap_or(true));
+    let field = Field::read(config)?;
+    let target = config.text_or("target_field", "geoip")?;
+    let name = config.text_or("database_file", USUAL_DATABASES[0])?;
+    let first_only = config.optional_flag("first_only")?.unwrap_or(true);
     let mut wanted = config.optional_texts("properties")?;
     if config.scripts.is_some() {
         validate(config, &name, wanted.as_deref().unwrap_or_default())?;
@@ -125,7 +127,8 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
         let Some(value) = field.value(document, "extract geoip information")? else { return Ok(()) };
         let is_list = value.list_length().is_some();
         let addresses = if is_list { value.items().unwrap_or_default() } else { vec![value] };
-        let (database, mut places) = (database(&name)?, Vec::new());
+        let database = database(&name)?;
+        let mut places = Vec::new();
         for address in &addresses {
             budget::spend(8);
             let place = match address.as_str() {
@@ -172,7 +175,8 @@ pub(crate) fn require_database(name: &str) -> Result<()> {
 }
 
 fn database(name: &str) -> Result<Arc<Database>> {
-    let (mut databases, now) = (DATABASES.lock(), clock::now());
+    let mut databases = DATABASES.lock();
+    let now = clock::now();
     if let Some(loaded) = databases.get(name).filter(|loaded| now < loaded.checked + RELOAD_INTERVAL) {
         return Ok(Arc::clone(&loaded.database));
     }
@@ -222,9 +226,11 @@ fn look_up(database: &Database, text: &str, wanted: Option<&[String]>) -> Result
         return Ok(Json::Null);
     }
     let damaged = |error: maxminddb::MaxMindDbError| Error::illegal_argument(format!("the geoip database is damaged: {error}"));
-    let (kind, found) = (Kind::of(&database.metadata().database_type)?, database.lookup(address).map_err(damaged)?);
+    let kind = Kind::of(&database.metadata().database_type)?;
+    let found = database.lookup(address).map_err(damaged)?;
     let Some(record) = found.decode::<Record>().map_err(damaged)? else { return Ok(Json::Null) };
-    let (region, mut place) = (record.subdivisions.last(), Map::new());
+    let region = record.subdivisions.last();
+    let mut place = Map::new();
     let is_wanted = |property: &str| wanted.map_or_else(|| kind.is_default(property), |wanted| wanted.iter().any(|name| name == property));
     for property in kind.properties().iter().copied().filter(|property| is_wanted(property)) {
         let value = match property {

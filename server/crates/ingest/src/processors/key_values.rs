@@ -8,13 +8,18 @@ use tandem_common::json::Options;
 use tandem_script::TextPattern;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (config.template("field")?, config.optional_template("target_field")?);
-    let (between_pairs, in_pair, in_pair_text) =
-        (config.pattern("field_split")?, config.pattern("value_split")?, config.text("value_split")?);
-    let (included, excluded) = (config.optional_texts("include_keys")?, config.optional_texts("exclude_keys")?.unwrap_or_default());
-    let (key_ends, value_ends) = (ends(config, "trim_key")?, ends(config, "trim_value")?);
-    let (prefix, strips_brackets, ignore_missing) =
-        (config.text_or("prefix", "")?, config.flag("strip_brackets")?, config.flag("ignore_missing")?);
+    let field = config.template("field")?;
+    let target = config.optional_template("target_field")?;
+    let between_pairs = config.pattern("field_split")?;
+    let in_pair = config.pattern("value_split")?;
+    let in_pair_text = config.text("value_split")?;
+    let included = config.optional_texts("include_keys")?;
+    let excluded = config.optional_texts("exclude_keys")?.unwrap_or_default();
+    let key_ends = ends(config, "trim_key")?;
+    let value_ends = ends(config, "trim_value")?;
+    let prefix = config.text_or("prefix", "")?;
+    let strips_brackets = config.flag("strip_brackets")?;
+    let ignore_missing = config.flag("ignore_missing")?;
     change(move |document| {
         let path = field.render(document)?;
         let value = match document.find(&path) {
@@ -39,7 +44,8 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
                 found = found.strip_prefix(['(', '[', '<', '"', '\'']).unwrap_or(found);
                 found = found.strip_suffix([')', ']', '>', '"', '\'']).unwrap_or(found);
             }
-            let (name, found) = (format!("{start}{key}"), trimmed(value_ends.as_ref(), found)?);
+            let name = format!("{start}{key}");
+            let found = trimmed(value_ends.as_ref(), found)?;
             match document.find(&name) {
                 Some(_) => document.append(&name, vec![found.into()], Duplicates::Keep)?,
                 None => document.set(&name, found.into())?,

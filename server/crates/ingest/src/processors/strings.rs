@@ -22,7 +22,9 @@ fn each(config: &mut Config<'_>, transform: Transform) -> Result<Change> {
         };
         for item in &mut items {
             let Some(text) = item.as_str() else {
-                let (shown, class, path) = (item.to_text()?, class_of(item), &field.path);
+                let shown = item.to_text()?;
+                let class = class_of(item);
+                let path = &field.path;
                 return fail(format!("value [{shown}] of type [{class}] in list field [{path}] cannot be cast to [{STRING}]"));
             };
             *item = transform(text)?;
@@ -49,7 +51,8 @@ pub(super) fn html_strip(config: &mut Config<'_>) -> Result<Change> {
 }
 
 pub(super) fn gsub(config: &mut Config<'_>) -> Result<Change> {
-    let (pattern, replacement) = (config.pattern("pattern")?, config.text("replacement")?);
+    let pattern = config.pattern("pattern")?;
+    let replacement = config.text("replacement")?;
     each(config, Box::new(move |text| pattern.replace_all(text, &replacement).map(Value::from)))
 }
 
@@ -96,7 +99,8 @@ fn decoded(text: &str) -> Result<Value> {
 
 pub(super) fn split(config: &mut Config<'_>) -> Result<Change> {
     let field = Field::read(config)?;
-    let (target, separator) = (field.target(config)?, config.pattern("separator")?);
+    let target = field.target(config)?;
+    let separator = config.pattern("separator")?;
     let limit = if config.flag("preserve_trailing")? { -1 } else { 0 };
     change(move |document| {
         let Some(text) = field.text(document, "split")? else { return Ok(()) };
@@ -106,7 +110,8 @@ pub(super) fn split(config: &mut Config<'_>) -> Result<Change> {
 
 pub(super) fn join(config: &mut Config<'_>) -> Result<Change> {
     let field = Field::required(config)?;
-    let (target, separator) = (field.target(config)?, config.text("separator")?);
+    let target = field.target(config)?;
+    let separator = config.text("separator")?;
     change(move |document| {
         let mut parts = Vec::new();
         for item in field.list(document, "join")?.and_then(|list| list.items()).unwrap_or_default() {

@@ -223,7 +223,8 @@ impl SearchRun {
             if clock::now() > deadline {
                 return Err(Error::Timeout { reason: "the search pipeline has timed out".to_owned() });
             }
-            let (began, input) = (clock::now(), self.results.as_ref().map(|_| show(subject)));
+            let began = clock::now();
+            let input = self.results.as_ref().map(|_| show(subject));
             let running = processor.metric.begin();
             let outcome = (processor.step)(subject, &mut self.shared).inspect_err(|_| processor.metric.fail());
             drop(running);

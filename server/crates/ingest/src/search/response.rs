@@ -36,7 +36,8 @@ fn collapse(config: &mut Config<'_>) -> Result<Step<Hits>> {
         if let Some(other) = &shared.collapsed {
             return Err(Error::IllegalState { reason: format!("Cannot collapse on {field}. Results already collapsed on {other}") });
         }
-        let (mut seen, mut firsts) = (BTreeSet::new(), Vec::with_capacity(hits.len()));
+        let mut seen = BTreeSet::new();
+        let mut firsts = Vec::with_capacity(hits.len());
         for (_, hit) in hits.iter() {
             let value = match hit.fields.as_ref().and_then(|fields| fields.get(&field)?.as_array()).map(Vec::as_slice) {
                 Some([only]) => Some(Value::from_json(only)),
@@ -55,7 +56,9 @@ fn collapse(config: &mut Config<'_>) -> Result<Step<Hits>> {
 }
 
 fn rename_field(config: &mut Config<'_>) -> Result<Step<Hits>> {
-    let (field, target, ignore_missing) = (config.text("field")?, config.text("target_field")?, config.flag("ignore_missing")?);
+    let field = config.text("field")?;
+    let target = config.text("target_field")?;
+    let ignore_missing = config.flag("ignore_missing")?;
     Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
         // As in OpenSearch, the field counts as missing only if no earlier hit had it either.
         let mut is_found = ignore_missing;
@@ -84,7 +87,8 @@ fn rerank(config: &mut Config<'_>) -> Result<Step<Hits>> {
     config.get("context");
     let options = config.map("by_field")?;
     let mut config = Config::new(config.present("by_field", options)?, None);
-    let (field, removes_field) = (config.text("target_field")?, config.flag("remove_target_field")?);
+    let field = config.text("target_field")?;
+    let removes_field = config.flag("remove_target_field")?;
     let previous = Some(config.text_or("previous_score_field", "previous_score")?);
     let previous = if config.flag("keep_previous_score")? { previous } else { None };
     config.finish("processor [rerank]")?;
@@ -117,7 +121,8 @@ fn rerank(config: &mut Config<'_>) -> Result<Step<Hits>> {
 }
 
 fn sort(config: &mut Config<'_>) -> Result<Step<Hits>> {
-    let (field, order) = (config.text("field")?, config.text_or("order", "asc")?);
+    let field = config.text("field")?;
+    let order = config.text_or("order", "asc")?;
     let target = config.text_or("target_field", &field)?;
     if order != "asc" && order != "desc" {
         return Err(config.refuse("order", &format!("Sort direction [{order}] not recognized. Valid values are: [asc, desc]")));
@@ -140,8 +145,10 @@ fn sort(config: &mut Config<'_>) -> Result<Step<Hits>> {
 }
 
 fn split(config: &mut Config<'_>) -> Result<Step<Hits>> {
-    let (field, separator) = (config.text("field")?, config.pattern("separator")?);
-    let (target, limit) = (config.text_or("target_field", &field)?, if config.flag("preserve_trailing")? { -1 } else { 0 });
+    let field = config.text("field")?;
+    let separator = config.pattern("separator")?;
+    let target = config.text_or("target_field", &field)?;
+    let limit = if config.flag("preserve_trailing")? { -1 } else { 0 };
     Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
         let parts = |value: &Value| -> Result<Option<Value>> {
             let Some(text) = value.as_str() else { return Ok(None) };

@@ -174,14 +174,16 @@ fn a_new_field_in_a_nested_object_leaves_it_nested() {
 #[test]
 fn a_value_that_does_not_fit_the_index_is_announced_and_kept_on_request() {
     let fields = json!({"house": {"type": "long", "store": true}, "day": {"type": "date"}, "paid": {"type": "boolean"}});
-    let (table, documents) = ("house,day\n7,2024-03-25\n12a,2024-03-26\n", r#"[{"day":"25 Mar 2024"},{"day":"soon"}]"#);
+    let table = "house,day\n7,2024-03-25\n12a,2024-03-26\n";
+    let documents = r#"[{"day":"25 Mar 2024"},{"day":"soon"}]"#;
     let converted =
         |file: &str, words: &str| plan_for(&fields, file, words).conversions[0].read(file.as_bytes(), true, &options(words)).unwrap();
     for (file, words, kept) in [(table, "--ignore-malformed house", r#""house":"12a""#), (documents, "--ignore-malformed day", "soon")] {
         assert!(matches!(converted(file, "").refusals[..], [Refusal { is_misfit: true, .. }]), "{file}");
         assert!(converted(file, words).items[1].bulk.contains(kept), "{file}");
     }
-    let (strict, lenient) = (plan_for(&fields, table, ""), plan_for(&fields, table, "--ignore-malformed house"));
+    let strict = plan_for(&fields, table, "");
+    let lenient = plan_for(&fields, table, "--ignore-malformed house");
     assert!(strict.questions.is_empty() && lenient.warnings.is_empty());
     assert_eq!(strict.warnings[0].choices, [("ignore-malformed".to_owned(), "house".to_owned())]);
     assert_eq!(strict.mappings["properties"], json!({}));

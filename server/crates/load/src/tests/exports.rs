@@ -16,7 +16,8 @@ fn export(documents: u64) -> String {
 }
 
 fn plan_of(file: &str, words: &str, mapping: &Value) -> Plan {
-    let (mut survey, options) = (Survey::new("f".into(), mapping), options(words));
+    let mut survey = Survey::new("f".into(), mapping);
+    let options = options(words);
     survey.read(file.as_bytes(), true, &options).unwrap();
     Plan::new(&[resumed(&survey)], &options, Destination { mapping, exists: !mapping.is_null() }).unwrap()
 }

@@ -63,7 +63,8 @@ fn no_row_is_taken_for_a_header_or_a_title() {
 
 #[test]
 fn in_doubt_a_line_is_data() {
-    let (header, none) = (r#"["1: Header"]"#, "[]");
+    let header = r#"["1: Header"]"#;
+    let none = "[]";
     let cases = [
         ("product,qty\nPens,2\nInk,3\nColgate Total,5", header),
         ("band,n\nA,1\nB,1\nTotal Eclipse,2\nC,5", header),

@@ -42,7 +42,8 @@ fn a_header_that_recurs_or_names_times_is_not_doubted() {
 #[test]
 fn lines_of_utf_8_among_those_of_another_encoding_show_in_the_guess() {
     let western = encoding_rs::WINDOWS_1252.encode("Müller,Zürich,3\nSchäfer,Lübeck,4\nGroß,Düren,5\n").0;
-    let (header, unicode) = ("name,city,n\n".as_bytes(), "Zoë,Köln,1\n".as_bytes());
+    let header = "name,city,n\n".as_bytes();
+    let unicode = "Zoë,Köln,1\n".as_bytes();
     for file in [[header, unicode, &western[..]].concat(), [header, &western[..], unicode].concat()] {
         let said = load(&file).map_or_else(|question| question, |found| found["changes"].to_string());
         assert!(said.contains("--encoding"), "{said}");
@@ -78,7 +79,8 @@ fn the_code_pages_of_dos_and_mac_os_can_be_named() {
         (&b"Malm\x94"[..], "ibm850", "Malmö"),
         (&b"K\x9aln"[..], "macintosh", "Köln"),
     ] {
-        let (file, option) = ([&b"city,n\n"[..], city, &b",1\n"[..]].concat(), format!("--encoding {encoding}"));
+        let file = [&b"city,n\n"[..], city, &b",1\n"[..]].concat();
+        let option = format!("--encoding {encoding}");
         assert_eq!(load_with(&file, &option).unwrap()["documents"][0]["city"], expected);
     }
 }

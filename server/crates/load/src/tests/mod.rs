@@ -53,7 +53,9 @@ fn loaded_into(mapping: &Value, file: &[u8], size: usize, options: &Options) -> 
         return Err(with_answers(question));
     }
     let warnings: Vec<String> = plan.warnings.iter().map(with_answers).collect();
-    let (mut conversion, mut bulks, mut refused) = (resumed(&plan.conversions[0]), Vec::new(), Vec::new());
+    let mut conversion = resumed(&plan.conversions[0]);
+    let mut bulks = Vec::new();
+    let mut refused = Vec::new();
     for (chunk, is_last) in chunks() {
         let batch = conversion.read(chunk, is_last, options).unwrap();
         bulks.extend(batch.items.into_iter().map(|item| item.bulk));
@@ -86,7 +88,8 @@ fn load(file: impl AsRef<[u8]>) -> Result<Value, String> {
 
 /// What loading a file into an index with these fields would do.
 fn plan_for(properties: &Value, file: &str, words: &str) -> Plan {
-    let (mapping, options) = (json!({"properties": properties}), options(words));
+    let mapping = json!({"properties": properties});
+    let options = options(words);
     let mut survey = Survey::new("f".into(), &mapping);
     survey.read(file.as_bytes(), true, &options).unwrap();
     Plan::new(&[survey], &options, Destination { mapping: &mapping, exists: true }).unwrap()

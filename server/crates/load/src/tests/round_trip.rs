@@ -66,7 +66,8 @@ fn records() -> impl Strategy<Value = Vec<Record>> {
 }
 
 fn dialects() -> impl Strategy<Value = Dialect> {
-    let (delimiters, ends) = (select(vec![",", ";", "\t", "|", SPACES]), select(vec!["\n", "\r\n", "\r"]));
+    let delimiters = select(vec![",", ";", "\t", "|", SPACES]);
+    let ends = select(vec!["\n", "\r\n", "\r"]);
     (0..LANGUAGES.len(), delimiters, ends, select(NUMBERS.to_vec()), select(DATES.to_vec()), 1..=3_usize, any::<[bool; 4]>()).prop_map(
         |(language, delimiter, line_end, numbers, dates, decimals, habits)| Dialect {
             language,
@@ -140,7 +141,8 @@ impl Dialect {
     /// A field has its cells as text if the `warnings` say so.
     fn documents(&self, records: &[Record], warnings: &str) -> Value {
         let document = |record: &Record| {
-            let (name, amount) = (LANGUAGES[self.language].1[record.0], self.amount(record).to_string().parse::<Value>().unwrap());
+            let name = LANGUAGES[self.language].1[record.0];
+            let amount = self.amount(record).to_string().parse::<Value>().unwrap();
             let mut document = json!({"name": name, "count": record.1, "amount": amount, "day": record.3.to_string(), "zip": "01234"});
             document.as_object_mut().unwrap().extend(record.4.then(|| ("remark".to_owned(), "seen".into())));
             for (field, cell) in HEADER[1..].iter().zip(self.values(record)) {

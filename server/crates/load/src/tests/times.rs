@@ -41,7 +41,8 @@ fn numbers_with_an_unusual_year_stay_text_unless_they_stand_for_always_or_never(
         ("b", ["25.03.2024", "31.12.2999"], "date"),
     ] {
         let file = Value::from_iter(cells.map(|cell| json!({name: cell}))).to_string();
-        let (found, option) = (load(&file).unwrap(), format!("--type {name}=date"));
+        let found = load(&file).unwrap();
+        let option = format!("--type {name}=date");
         assert_eq!(found["types"][0], field_type, "{file}");
         assert_eq!(found["warnings"].to_string().contains(&option), field_type == "text", "{file}");
         assert_eq!(load_with(&file, &option).unwrap()["types"][0], "date", "{file}");

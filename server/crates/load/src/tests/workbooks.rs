@@ -33,7 +33,8 @@ fn with_styles(sheets: &[(&str, Vec<Vec<String>>)], styles: &str, settings: &str
         }
         None => format!(r#"<c t="inlineStr"><is><t>{text}</t></is></c>"#),
     };
-    let (mut names, mut links) = (String::new(), String::new());
+    let mut names = String::new();
+    let mut links = String::new();
     for (number, (name, rows)) in sheets.iter().enumerate() {
         let (merged, rows): (Vec<&Vec<String>>, Vec<_>) = rows.iter().partition(|row| row.first().is_some_and(|first| first == "merge"));
         let merged: String = merged.iter().map(|row| format!(r#"<mergeCells><mergeCell ref="{}"/></mergeCells>"#, row[1])).collect();

@@ -43,7 +43,8 @@ impl Reader<'_> {
     /// Adds the contexts that come from other fields, once all fields are read.
     pub(super) fn add_path_contexts(&mut self) -> Result<()> {
         // The field at `path` may not be mapped yet. In that case the document is parsed again.
-        let (mapping, is_final) = (self.mapping, self.is_strict() && self.additions.is_empty());
+        let mapping = self.mapping;
+        let is_final = self.is_strict() && self.additions.is_empty();
         let mut documents = self.out.nested.iter_mut().map(|nested| &mut nested.values).chain([&mut self.out.values]);
         let added = documents.try_for_each(|values| add_path_contexts(mapping, values));
         if is_final { added } else { Ok(()) }

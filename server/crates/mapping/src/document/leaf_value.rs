@@ -183,7 +183,8 @@ impl Reader<'_> {
 }
 
 fn read_shape(value: &Json<'_>, leaf: &LeafField, surface: Surface) -> Result<FieldValue> {
-    let (options, mut shape) = (leaf.options().geometry, Shape::default());
+    let options = leaf.options().geometry;
+    let mut shape = Shape::default();
     Geometry::read(&value.to_value()?, options)?.flatten(surface, options, &mut shape)?;
     Ok(FieldValue::Packed(shape.encode(surface)))
 }

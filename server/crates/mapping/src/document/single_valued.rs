@@ -25,7 +25,8 @@ impl Reader<'_> {
         if self.out.values.iter().all(|(known, _)| *known != number) {
             return Ok(());
         }
-        let (name, path) = (leaf.field_type.name(), &leaf.path);
+        let name = leaf.field_type.name();
+        let path = &leaf.path;
         Err(Error::illegal_argument(match leaf.field_type {
             FieldType::Percolator => "a document can only contain one percolator query".to_owned(),
             _ => format!("[{name}] fields do not support indexing multiple values for the same field [{path}] in the same document"),
@@ -45,7 +46,8 @@ impl Reader<'_> {
 
     /// Adds the ids that join the document with its parent and its children, and returns the name of its relation.
     pub(super) fn relation(&mut self, leaf: &LeafField, value: &Json<'_>) -> Result<FieldValue> {
-        let (path, relations) = (&leaf.path, &leaf.options().relations);
+        let path = &leaf.path;
+        let relations = &leaf.options().relations;
         let (name, parent_id) = read_join(value, path)?;
         if let Some(parent) = relations.parent_of(&name) {
             let id = parent_id.ok_or_else(|| Error::illegal_argument(format!("[parent] is missing for join field [{path}]")))?;

@@ -71,7 +71,8 @@ pub(crate) fn read_completion(node: &Node<'_>, field: Option<&str>) -> Result<Ve
     match &node.value {
         NodeValue::Text(text) => Ok(vec![(text.to_string(), WEIGHT_DEFAULT)]),
         NodeValue::Object(fields) => {
-            let (mut inputs, mut weight) = (Vec::new(), WEIGHT_DEFAULT);
+            let mut inputs = Vec::new();
+            let mut weight = WEIGHT_DEFAULT;
             for (key, value) in fields {
                 match key.as_ref() {
                     "input" => read_inputs(value, &mut inputs)?,
@@ -88,7 +89,8 @@ pub(crate) fn read_completion(node: &Node<'_>, field: Option<&str>) -> Result<Ve
         }
         _ => {
             // Inside an array, OpenSearch's parser has no field name to report.
-            let (field, token) = (field.unwrap_or("null"), node.kind_name());
+            let field = field.unwrap_or("null");
+            let token = node.kind_name();
             let reason = format!("failed to parse [{field}]: expected text or object, but got {token}");
             Err(Error::Parsing { reason, position: Some(node.location), cause: None })
         }

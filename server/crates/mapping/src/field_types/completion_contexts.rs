@@ -34,7 +34,9 @@ impl CompletionContext {
         let mut take = |key: &str| {
             fields.remove(key).map(|it| java_value(&it)).ok_or_else(|| Error::parse(format!("missing [{key}] in context mapping")))
         };
-        let (name, kind, path) = (take("name")?, take("type")?, take("path").ok());
+        let name = take("name")?;
+        let kind = take("type")?;
+        let path = take("path").ok();
         let precision = match kind.to_lowercase().as_str() {
             "category" => None,
             "geo" => Some(fields.remove("precision").as_ref().map_or(Ok(PRECISION_DEFAULT), read_mapped_precision)?),

@@ -255,7 +255,8 @@ impl DateFormat {
         match self.alternatives.first() {
             Some(Alternative::EpochMillis) => millis.to_string(),
             Some(Alternative::EpochSecond) => {
-                let (sign, size) = (if millis < 0 { "-" } else { "" }, millis.unsigned_abs());
+                let sign = if millis < 0 { "-" } else { "" };
+                let size = millis.unsigned_abs();
                 let fraction = format!(".{:03}", size % 1_000);
                 format!("{sign}{}{}", size / 1_000, fraction.trim_end_matches('0').trim_end_matches('.'))
             }
@@ -299,7 +300,9 @@ fn current_format_name(name: &str) -> Option<String> {
 pub(super) fn print_optional_time(millis: i64) -> String {
     let (year, month, day) = civil_from_days(millis.div_euclid(DAY_MILLIS));
     let rest = millis.rem_euclid(DAY_MILLIS);
-    let (hour, minute, second) = (rest / 3_600_000, rest / 60_000 % 60, rest / 1_000 % 60);
+    let hour = rest / 3_600_000;
+    let minute = rest / 60_000 % 60;
+    let second = rest / 1_000 % 60;
     let mut text = String::with_capacity("2024-01-02T03:04:05.678Z".len());
     match year {
         0..=9_999 => push_digits(&mut text, year, 4),

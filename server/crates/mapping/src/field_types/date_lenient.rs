@@ -8,7 +8,8 @@ use tandem_common::locale::{Locale, Names, TextStyle};
 
 /// Returns the fields, which may be out of their ranges.
 pub(super) fn parse(pieces: &[Piece], locale: &Locale, text: &str) -> Option<Parts> {
-    let (mut scanner, mut parts) = (Scanner { text, at: 0 }, Parts { weeks: locale.week(), ..Parts::default() });
+    let mut scanner = Scanner { text, at: 0 };
+    let mut parts = Parts { weeks: locale.week(), ..Parts::default() };
     for (position, piece) in pieces.iter().enumerate() {
         match piece {
             Piece::Literal(literal) if scanner.rest().starts_with(literal.as_str()) => scanner.at += literal.len(),

@@ -42,8 +42,10 @@ fn dated_local_name(name: &str, now_millis: i64) -> Result<String> {
         return Err(Error::parse("nothing captured"));
     }
     let invalid = |detail: &str| Error::parse(format!("invalid dynamic name expression [{inner}]. {detail}"));
-    let (mut dated, mut date) = (excluded.to_owned(), None::<String>);
-    let (mut escaped, mut in_format) = (false, false);
+    let mut dated = excluded.to_owned();
+    let mut date = None::<String>;
+    let mut escaped = false;
+    let mut in_format = false;
     for (at, letter) in body.chars().enumerate() {
         let literal = std::mem::take(&mut escaped);
         match (letter, date.as_mut()) {

@@ -74,7 +74,8 @@ impl Pattern {
     /// # Errors
     /// The bare reason why the pattern is invalid.
     pub fn simple(pattern: &str) -> Result<Pattern, String> {
-        let (mut letters, mut pieces) = (pattern.chars().peekable(), Vec::new());
+        let mut letters = pattern.chars().peekable();
+        let mut pieces = Vec::new();
         while let Some(letter) = letters.next() {
             budget::tick();
             pieces.push(match letter {
@@ -309,7 +310,8 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern:
             }
             Piece::Fraction(least, most) => parts.nanos = Some(scanner.fraction((*least).max(1), *most)?),
             Piece::Optional(inner) => {
-                let (at, before) = (scanner.at, parts.clone());
+                let at = scanner.at;
+                let before = parts.clone();
                 if read(inner, scanner, parts, pattern).is_none() {
                     scanner.at = at;
                     *parts = before;
@@ -346,7 +348,8 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern:
 }
 
 fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut Parts, (strict, pattern): (bool, &Pattern)) -> Option<()> {
-    let (has_name, field) = (pattern.has_name, (letter, count));
+    let has_name = pattern.has_name;
+    let field = (letter, count);
     let low = if strict { count } else { 1 };
     let two = |scanner: &mut Scanner<'_>| scanner.number(low.min(2), 2);
     match letter {

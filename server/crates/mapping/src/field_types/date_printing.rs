@@ -22,8 +22,11 @@ impl Zone<'_> {
 
     /// Formats the offset, such as `+01:00`, at the precision of `X`, `XX` or `XXX`.
     pub(super) fn offset(&self, count: usize) -> String {
-        let (sign, size) = (if self.offset_seconds < 0 { '-' } else { '+' }, self.offset_seconds.unsigned_abs());
-        let (hours, minutes, seconds) = (size / 3_600, size / 60 % 60, size % 60);
+        let sign = if self.offset_seconds < 0 { '-' } else { '+' };
+        let size = self.offset_seconds.unsigned_abs();
+        let hours = size / 3_600;
+        let minutes = size / 60 % 60;
+        let seconds = size % 60;
         match count {
             1 if minutes == 0 => format!("{sign}{hours:02}"),
             4 if seconds != 0 => format!("{sign}{hours:02}{minutes:02}{seconds:02}"),
@@ -35,7 +38,8 @@ impl Zone<'_> {
 
     /// `GMT+1` or `GMT+01:00`
     fn localized(&self, count: usize) -> String {
-        let (hours, minutes) = (self.offset_seconds.unsigned_abs() / 3_600, self.offset_seconds.unsigned_abs() / 60 % 60);
+        let hours = self.offset_seconds.unsigned_abs() / 3_600;
+        let minutes = self.offset_seconds.unsigned_abs() / 60 % 60;
         let sign = if self.offset_seconds < 0 { '-' } else { '+' };
         match count {
             _ if self.offset_seconds == 0 => "GMT".to_owned(),
@@ -71,7 +75,8 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
     let (year, month, day) = civil_from_days(days);
     let rest = millis.rem_euclid(DAY_MILLIS);
     let hour = rest / 3_600_000;
-    let (has_name, weeks) = (pattern.has_name, || pattern.locale.week());
+    let has_name = pattern.has_name;
+    let weeks = || pattern.locale.week();
     let name = |list: Names, letter: u8, letters: usize, number: i64| {
         let names = pattern.locale.names(list, TextStyle { letters, is_standalone: matches!(letter, b'L' | b'c') });
         usize::try_from(number - 1).ok().and_then(|position| names.get(position).copied()).unwrap_or_default()

@@ -143,7 +143,8 @@ fn from_array(node: &Node<'_>, items: &[Node<'_>], ignore_z: bool, source: &[u8]
             Ok(point)
         }
         [_] => {
-            let (line, column) = (node.close.0, node.close.1.saturating_add(1));
+            let line = node.close.0;
+            let column = node.close.1.saturating_add(1);
             let place = tandem_common::json::location_text(line, column);
             let reason = format!("Current token (END_ARRAY) not numeric, can not use numeric value accessors\n at {place}");
             Err(Error::JsonParse { reason })
@@ -154,7 +155,11 @@ fn from_array(node: &Node<'_>, items: &[Node<'_>], ignore_z: bool, source: &[u8]
 
 fn from_object(fields: &[(std::borrow::Cow<'_, str>, Node<'_>)], ignore_z: bool, source: &[u8]) -> Result<GeoPoint> {
     const KINDS: &str = "field must be either [lon|lat], [type|coordinates], or [geohash]";
-    let (mut latitude, mut longitude, mut geohash, mut kind, mut coordinates) = (None, None, None, None, None);
+    let mut latitude = None;
+    let mut longitude = None;
+    let mut geohash = None;
+    let mut kind = None;
+    let mut coordinates = None;
     let degrees = |key: &str, node: &Node<'_>| match &node.value {
         NodeValue::Number(text) => Ok(text.parse().ok()),
         NodeValue::Text(text) => java_parse_double(text).map(Some).ok_or_else(|| Error::Parse {
@@ -244,15 +249,14 @@ fn from_wkt(text: &str, ignore_z: bool) -> Result<GeoPoint> {
         Some([longitude, latitude, z]) => (*longitude, *latitude, Some(*z)),
         _ => return Err(malformed()),
     };
-    if !ignore_z
-        && let Some(z) = z
-    {
+    if !ignore_z && let Some(z) = z {
         let reason = format!("found Z value [{}] but [ignore_z_value] parameter is [false]", java_double(z));
         return Err(invalid(Error::illegal_argument(reason)));
     }
     for (name, value, limit) in [("latitude", latitude, 90.0), ("longitude", longitude, 180.0)] {
         if !(-limit..=limit).contains(&value) {
-            let (value, limit) = (java_double(value), java_double(limit));
+            let value = java_double(value);
+            let limit = java_double(limit);
             let reason = format!("invalid {name} {value}; must be between -{limit} and {limit}");
             return Err(invalid(Error::illegal_argument(reason)));
         }
@@ -281,7 +285,8 @@ fn from_geohash(text: &str) -> Result<GeoPoint> {
         }
     }
     // The bits alternate, longitude first. Each halves the remaining range.
-    let (mut latitude, mut longitude) = ((-90.0, 90.0), (-180.0, 180.0));
+    let mut latitude = (-90.0, 90.0);
+    let mut longitude = (-180.0, 180.0);
     for place in (0..count * 5).rev() {
         let is_longitude = (count * 5 - 1 - place).is_multiple_of(2);
         let (low, high): &mut (f64, f64) = if is_longitude { &mut longitude } else { &mut latitude };

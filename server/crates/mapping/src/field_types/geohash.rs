@@ -39,7 +39,8 @@ pub fn letters_within(meters: f64) -> i64 {
         return 1;
     }
     let bits = cells.log2().ceil() as i64;
-    let (full, left) = (bits / 5, bits % 5);
+    let full = bits / 5;
+    let left = bits % 5;
     2 * full + i64::from(left > 0) + i64::from(left > 3)
 }
 

@@ -81,7 +81,8 @@ pub(crate) fn read_relations(value: &Value, field: &str) -> Result<Value> {
     let Value::Object(relations) = value else {
         return Err(Error::parse(format!("relations should be a hash but was of type: class java.lang.{}", java_class(value))));
     };
-    let (mut printed, mut seen) = (Map::new(), BTreeSet::new());
+    let mut printed = Map::new();
+    let mut seen = BTreeSet::new();
     for (parent, children) in relations {
         let children: BTreeSet<String> = word_list(children).into_iter().collect();
         if let Some(child) = children.iter().find(|child| !seen.insert((*child).clone())) {
@@ -106,7 +107,8 @@ pub(crate) fn read_join(node: &Node<'_>, field: &str) -> Result<(String, Option<
             });
         }
     };
-    let (mut name, mut parent) = (None, None);
+    let mut name = None;
+    let mut parent = None;
     for (key, value) in fields {
         match (key.as_ref(), &value.value) {
             ("name", NodeValue::Text(text)) => name = Some(text.to_string()),

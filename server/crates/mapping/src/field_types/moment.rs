@@ -131,13 +131,15 @@ fn apply_math(math: &str, mut millis: i64, rounding: Rounding, zone: Option<&Tim
 /// Adds `count` units; calendar units keep the local time of day.
 fn add(millis: i64, unit: u8, count: i64, zone: Option<&TimeZone>) -> Option<i64> {
     let local = millis.saturating_add(zone.map_or(0, |zone| offset_millis(millis, zone)));
-    let (days, time) = (local.div_euclid(DAY_MILLIS), local.rem_euclid(DAY_MILLIS));
+    let days = local.div_euclid(DAY_MILLIS);
+    let time = local.rem_euclid(DAY_MILLIS);
     let days = match unit {
         b'y' | b'M' => {
             let (year, month, day) = civil_from_days(days);
             let months =
                 year.checked_mul(12)?.checked_add(month - 1)?.checked_add(count.checked_mul(if unit == b'y' { 12 } else { 1 })?)?;
-            let (year, month) = (months.div_euclid(12), months.rem_euclid(12) + 1);
+            let year = months.div_euclid(12);
+            let month = months.rem_euclid(12) + 1;
             if year.abs() > 200_000_000 {
                 return None;
             }

@@ -126,7 +126,8 @@ pub(crate) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -> Result<Ran
         (End::Number(low), End::Number(high)) if low <= high => Ok(RangeBounds::Number(low, high)),
         (End::Ip(low), End::Ip(high)) if low <= high => Ok(RangeBounds::Ip(low, high)),
         (End::Number(low), End::Number(high)) => {
-            let (low, high) = (reader.shown(low), reader.shown(high));
+            let low = reader.shown(low);
+            let high = reader.shown(high);
             let reason = format!("min value ({low}) is greater than max value ({high})");
             Err(ValueError::grave(Error::illegal_argument(reason)).showing("null"))
         }
@@ -140,7 +141,8 @@ pub(crate) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -> Result<Ran
 /// Formats a range with its original inclusive or exclusive bounds: `[1 : 5)`.
 pub(crate) fn shown_range(node: &Node<'_>, bounds: RangeBounds, bound: FieldType) -> String {
     let excludes = |key: &str| node.fields().any(|field| field.is_ok_and(|(name, value)| name == key && !value.is_absent()));
-    let (after, before) = (excludes("gt"), excludes("lt"));
+    let after = excludes("gt");
+    let before = excludes("lt");
     let number = |value: i64, is_open: bool, up: bool| {
         let value = if is_open { bound.next_bound(value, up) } else { value };
         if bound.is_float() { java_double(unsortable_double(value)) } else { value.to_string() }

@@ -132,7 +132,8 @@ pub(crate) fn complete_vector(parameters: &mut Map<String, Value>, name: &str, r
     let options = VectorOptions::read(parameters, name)?;
     options.check_combination()?;
     check_compression(parameters, name, options.data_type)?;
-    let (engine, space) = (options.engine.name(), options.space.name());
+    let engine = options.engine.name();
+    let space = options.space.name();
     if has_graphs && options.engine != VectorEngine::Nmslib && matches!(options.space, SpaceType::L1 | SpaceType::Linf) {
         return Err(invalid(format!("\"hnsw\" with \"{engine}\" configuration does not support space type: \"{space}\".")));
     }

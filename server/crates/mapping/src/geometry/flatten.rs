@@ -145,7 +145,9 @@ fn check_range(point: Point, longitude_max: f64, latitude_max: f64) -> Result<()
 
 /// Clips an edge to the longitudes within 180 degrees of `middle`, and returns its new endpoints.
 fn clip(edge: Edge, middle: f64) -> Option<[Point; 2]> {
-    let (west, east, bounds) = (middle - DATELINE, middle + DATELINE, edge.bounds());
+    let west = middle - DATELINE;
+    let east = middle + DATELINE;
+    let bounds = edge.bounds();
     let clamp = |end: Point| {
         let x = end.x.clamp(west, east);
         if x == end.x { end } else { Point { x, y: edge.at((x - edge.0.x) / (edge.1.x - edge.0.x)).y } }

@@ -83,7 +83,8 @@ impl GeometryOptions {
     fn ring(self, positions: Vec<Position>) -> Result<Vec<Position>> {
         let mut ring = line(positions)?;
         let end = ring.len() - 1;
-        let (first, last) = (ring[0].point, ring[end].point);
+        let first = ring[0].point;
+        let last = ring[end].point;
         if first != last {
             if !self.coerce {
                 let [x0, x1, y0, y1] = [first.x, last.x, first.y, last.y].map(java_double);

@@ -88,7 +88,8 @@ impl Edge {
     /// The position of the edge's closest point to a given point, as a fraction of its length.
     #[inline]
     pub fn nearest(self, point: Point) -> f64 {
-        let (x, y) = (self.1.x - self.0.x, self.1.y - self.0.y);
+        let x = self.1.x - self.0.x;
+        let y = self.1.y - self.0.y;
         let square = x * x + y * y;
         if square == 0.0 { 0.0 } else { (((point.x - self.0.x) * x + (point.y - self.0.y) * y) / square).clamp(0.0, 1.0) }
     }

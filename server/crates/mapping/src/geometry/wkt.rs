@@ -49,7 +49,8 @@ impl<'t> Parser<'t> {
     }
 
     fn position(&mut self) -> Result<Position> {
-        let (x, y) = (self.number()?, self.number()?);
+        let x = self.number()?;
+        let y = self.number()?;
         let z = if self.is_at_word() { Some(self.number()?) } else { None };
         self.options.position(x, y, z)
     }

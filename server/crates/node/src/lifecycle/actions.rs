@@ -68,7 +68,9 @@ impl Attempt<'_> {
 
     /// Checks whether the action can run, without changing the index.
     pub(super) async fn readiness(&mut self) -> Result<Readiness> {
-        let (state, index, action) = (self.services.cluster.state(), self.index, self.action);
+        let state = self.services.cluster.state();
+        let index = self.index;
+        let action = self.action;
         let is_follower = self.leader().is_some();
         Ok(match &action.kind {
             ActionKind::Rollover(rollover) => self.rollover_readiness(rollover).await,
@@ -99,7 +101,8 @@ impl Attempt<'_> {
     }
 
     async fn execute(&mut self) -> Result<Readiness> {
-        let (services, action) = (self.services, self.action);
+        let services = self.services;
+        let action = self.action;
         let done = match &action.kind {
             ActionKind::Rollover(rollover) => self.roll_over(rollover).await?,
             ActionKind::Delete => self.delete().await.map(|()| "Successfully deleted index")?,
@@ -154,7 +157,9 @@ impl Attempt<'_> {
     }
 
     async fn delete(&self) -> Result<()> {
-        let (services, index, mut context) = (self.services, self.index, self.permitted("indices:admin/delete")?);
+        let services = self.services;
+        let index = self.index;
+        let mut context = self.permitted("indices:admin/delete")?;
         if let Some(entry) = self.leader() {
             submit(services, &context, LifecycleCommand::DeletingFollowerOf(entry.leader_uuid.clone())).await?;
             tandem_following::api::stop(services, &context, &index.name).await?;
@@ -164,11 +169,10 @@ impl Attempt<'_> {
         let action = tandem_common::Action("indices:admin/delete");
         let change = AuditedChange::by_policy(&services.cluster.state(), &self.context, action, self.policy_id);
         change.trail().add_indices([&index.name]);
-        let deleted =
-            services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await;
-            change.end_with(&deleted);
-            deleted?;
-            Ok(())
+        let deleted = services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await;
+        change.end_with(&deleted);
+        deleted?;
+        Ok(())
     }
 
     /// A follower's own settings are overrides of its leader's.
@@ -248,7 +252,8 @@ impl Attempt<'_> {
 
     async fn start_snapshot(&mut self, repository: &str) -> Result<Readiness> {
         access::require_cluster(&self.services.access, &self.context, &["cluster:admin/snapshot/create"])?;
-        let (context, name) = (self.permitted(super::MANAGE.0)?, self.snapshot_name().and_then(|name| name.clone()).unwrap_or_default());
+        let context = self.permitted(super::MANAGE.0)?;
+        let name = self.snapshot_name().and_then(|name| name.clone()).unwrap_or_default();
         match snapshots::start_for_index(self.services, &context, repository, &name, &self.index.name).await {
             Ok(()) => Ok(self.snapshot_runs()),
             Err(error) if error.is_concurrent_snapshot() => Ok(self.waiting("Waiting for other snapshots")),

@@ -196,7 +196,8 @@ pub fn explain(services: &Services, context: &Context, names: &IndexNames) -> Re
     let explain = |index: Arc<IndexMetadata>| {
         let managed = state.lifecycle.managed.get(&index.uuid).cloned();
         let is_outdated = |copy: &StoredPolicy| state.lifecycle.policies.get(&copy.id).is_some_and(|stored| stored.seq_no != copy.seq_no);
-        let matching_policy = if managed.is_none() { templates.matching(&state, &index).next().map(|(policy, _)| policy.id.clone()) } else { None };
+        let matching_policy =
+            if managed.is_none() { templates.matching(&state, &index).next().map(|(policy, _)| policy.id.clone()) } else { None };
         Explained { is_outdated: managed.as_ref().is_some_and(|managed| is_outdated(&managed.policy)), index, managed, matching_policy }
     };
     Ok(resolve::indices(&state, &names, Purpose::Metadata)?.into_iter().map(explain).collect())

@@ -157,7 +157,8 @@ mod tests {
 
     #[test]
     fn actions_run_in_order_and_then_the_transitions() {
-        let (policy, mut progress) = (policy(json!([{"close": {}}, {"open": {}}])), Progress::default());
+        let policy = policy(json!([{"close": {}}, {"open": {}}]));
+        let mut progress = Progress::default();
         for name in ["close", "open"] {
             assert!(matches!(settle(&policy, &mut progress, 0), Plan::Attempt(action) if action.name == name));
             progress = with_status(&progress, StepStatus::Completed, Value::Null);
@@ -169,7 +170,9 @@ mod tests {
 
     #[test]
     fn retries_back_off_and_end() {
-        let (policy, mut progress, mut now) = (policy(json!([{"close": {}}])), Progress::default(), 0);
+        let policy = policy(json!([{"close": {}}]));
+        let mut progress = Progress::default();
+        let mut now = 0;
         for minutes in [Some(1), Some(2), Some(4), None] {
             let Plan::Attempt(action) = settle(&policy, &mut progress, now) else { panic!("no attempt at {now}") };
             progress = after_failure(&progress, action, Value::Null, now);
@@ -183,7 +186,8 @@ mod tests {
 
     #[test]
     fn an_action_times_out_while_it_waits() {
-        let (policy, mut progress) = (policy(json!([{"timeout": "1s", "rollover": {"min_index_age": "7d"}}])), Progress::default());
+        let policy = policy(json!([{"timeout": "1s", "rollover": {"min_index_age": "7d"}}]));
+        let mut progress = Progress::default();
         assert!(matches!(settle(&policy, &mut progress, 0), Plan::Attempt(_)));
         assert!(matches!(settle(&policy, &mut progress, 1_001), Plan::Idle));
         assert_eq!((status(&progress), progress.has_failed()), (Some(StepStatus::TimedOut), true));
@@ -191,8 +195,10 @@ mod tests {
 
     #[test]
     fn a_change_to_other_actions_waits_for_the_end_of_the_state() {
-        let (old, mut progress) = (policy(json!([{"rollover": {"min_doc_count": 9}}])), Progress::default());
-        let (alike, other) = (policy(json!([{"rollover": {"min_doc_count": 1}}])), policy(json!([])));
+        let old = policy(json!([{"rollover": {"min_doc_count": 9}}]));
+        let mut progress = Progress::default();
+        let alike = policy(json!([{"rollover": {"min_doc_count": 1}}]));
+        let other = policy(json!([]));
         settle(&old, &mut progress, 0);
         assert!(matches!(plan(&old, Some((&alike, None)), &progress, 1), Plan::ChangePolicy(kept) if kept == progress));
         assert!(matches!(plan(&old, Some((&other, None)), &progress, 1), Plan::Attempt(_)));

@@ -55,7 +55,8 @@ fn successors<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Vec<&'a Arc
 
 impl Attempt<'_> {
     pub(super) async fn rollover_readiness(&mut self, rollover: &Rollover) -> Readiness {
-        let (state, index) = (self.services.cluster.state(), self.index);
+        let state = self.services.cluster.state();
+        let index = self.index;
         if ROLLOVER_SKIP.get(&index.settings) || OLD_ROLLOVER_SKIP.get(&index.settings) {
             return Readiness::Done("Skipped rollover action".into());
         }

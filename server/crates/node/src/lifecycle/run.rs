@@ -128,7 +128,9 @@ impl Turn<'_> {
 
     async fn advance(&mut self, progress: Progress, effect: Effect) -> Result<Next> {
         Box::pin(shrink::release(self.runner.services, &Context::background(MANAGE), self.index, &progress.info)).await?;
-        let (index, revision, changes_policy) = (self.index.uuid.clone(), self.rest.revision, effect == Effect::ChangesPolicy);
+        let index = self.index.uuid.clone();
+        let revision = self.rest.revision;
+        let changes_policy = effect == Effect::ChangesPolicy;
         let command = LifecycleCommand::Advance { index, revision, progress: progress.clone(), changes_policy };
         let after = submit(self.runner.services, &Context::background(MANAGE), command).await?;
         if progress.has_failed() && !self.managed.progress.has_failed() {
@@ -176,8 +178,11 @@ impl Turn<'_> {
     }
 
     async fn attempt(&mut self, policy: &Policy, action: &Action) -> Result<Next> {
-        let (runner, index, managed) = (self.runner, self.index, self.managed);
-        let (context, progress) = (context_of(managed.user.as_ref()), managed.progress.clone());
+        let runner = self.runner;
+        let index = self.index;
+        let managed = self.managed;
+        let context = context_of(managed.user.as_ref());
+        let progress = managed.progress.clone();
         let mut attempt = Attempt {
             services: runner.services,
             context,
@@ -208,7 +213,8 @@ impl Turn<'_> {
                 }
             }
         };
-        let (index, progress) = (&index.name, &attempt.progress);
+        let index = &index.name;
+        let progress = &attempt.progress;
         match outcome {
             Ok(Readiness::Ready) => Ok(Next::GoOn),
             Ok(Readiness::Waiting(info, due_in)) => self.wait(progress, info, due_in).await,
@@ -230,7 +236,8 @@ impl Turn<'_> {
     }
 
     async fn transition(&mut self, policy: &Policy, state: &State) -> Result<Next> {
-        let (index, progress) = (self.index, &self.managed.progress);
+        let index = self.index;
+        let progress = &self.managed.progress;
         let conditions = || state.transitions.iter().filter_map(|transition| transition.condition.as_ref());
         let primaries = match conditions().any(|condition| condition.measure.needs_statistics()) {
             true => Primaries::fetch(self.runner.services, &Context::background(MANAGE), index).await,

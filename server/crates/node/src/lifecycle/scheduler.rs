@@ -78,8 +78,10 @@ async fn attach_while_active(services: &CcrServices) {
 
 /// Returns the commands for the unmanaged indices that inherit a policy, or that a template matches.
 fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCommand> {
-    let (lifecycle, templates) = (&state.lifecycle, Templates::of(&state.lifecycle));
-    let (mut inherited, mut by_policy) = (Vec::new(), BTreeMap::new());
+    let lifecycle = &state.lifecycle;
+    let templates = Templates::of(&state.lifecycle);
+    let mut inherited = Vec::new();
+    let mut by_policy = BTreeMap::new();
     let unmanaged =
         state.indices.values().filter(|index| !lifecycle.managed.contains_key(&index.uuid) && !lifecycle.removed.contains(&index.uuid));
     // A restored index has its old creation date, so the policy that has deleted it would do so again at once.
@@ -89,7 +91,8 @@ fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCom
         if let Some(before) = predecessor(state, &index.name).filter(|before| before.is_inherited) {
             let (policy, user) = before.change.as_ref().map_or((&before.policy, &before.user), |change| (&change.policy, &change.user));
             if lifecycle.policies.contains_key(&policy.id) {
-                let (indices, policy) = (vec![index.uuid.clone()], policy.id.clone());
+                let indices = vec![index.uuid.clone()];
+                let policy = policy.id.clone();
                 inherited.push(LifecycleCommand::Attach { indices, policy, user: user.clone(), is_inherited: true });
                 continue;
             }
@@ -118,15 +121,18 @@ fn predecessor<'a>(state: &'a ClusterState, index: &str) -> Option<&'a ManagedIn
 }
 
 async fn run_while_active(services: &CcrServices) {
-    let (runner, mut states) = (Runner::new(services), services.cluster.watch());
+    let runner = Runner::new(services);
+    let mut states = services.cluster.watch();
     let mut resting: BTreeMap<IndexUuid, RunEnd> = BTreeMap::new();
-    let (mut running, mut runs) = (BTreeSet::new(), FuturesUnordered::new());
+    let mut running = BTreeSet::new();
+    let mut runs = FuturesUnordered::new();
     loop {
         let state = states.borrow_and_update().clone();
         if !is_active(services, &state) {
             return;
         }
-        let (now, interval) = (clock::now(), check_interval(services));
+        let now = clock::now();
+        let interval = check_interval(services);
         let runs_here = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| runs_policy(&state, index));
         resting.retain(|uuid, _| state.lifecycle.managed.contains_key(uuid) && runs_here(uuid));
         let mut next = now + interval;

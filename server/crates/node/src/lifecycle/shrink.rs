@@ -31,7 +31,8 @@ const POLL: Duration = Duration::from_secs(1);
 
 impl Attempt<'_> {
     pub(super) fn shrink_readiness(&mut self, shrink: &Shrink) -> Result<Readiness> {
-        let (state, index) = (self.services.cluster.state(), self.index);
+        let state = self.services.cluster.state();
+        let index = self.index;
         let target = target_name(shrink, index)?;
         if let Some(made) = made_from(&state, index, &target) {
             self.name_step("wait_for_shrink_step");
@@ -74,8 +75,10 @@ impl Attempt<'_> {
 
     /// Takes the step that [`Self::shrink_readiness`] has found to be next.
     pub(super) async fn shrink(&mut self, shrink: &Shrink) -> Result<Readiness> {
-        let (state, index) = (self.services.cluster.state(), self.index);
-        let (target, node) = (target_name(shrink, index)?, self.progress.info["node"].as_str().unwrap_or_default());
+        let state = self.services.cluster.state();
+        let index = self.index;
+        let target = target_name(shrink, index)?;
+        let node = self.progress.info["node"].as_str().unwrap_or_default();
         if let Some(made) = made_from(&state, index, &target) {
             self.permitted(RESIZE)?;
             let actions = alias_actions(shrink, index, made);

@@ -2,8 +2,8 @@
 
 use super::{Finder, of_group};
 use crate::election::{self, LeadStatus};
-use tandem_api::problem::Severity::{Critical, Unknown, Warning};
 use tandem_api::problem::ProblemKind;
+use tandem_api::problem::Severity::{Critical, Unknown, Warning};
 use tandem_cluster::lead::Objection;
 
 impl Finder<'_> {

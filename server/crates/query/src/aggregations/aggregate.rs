@@ -215,7 +215,8 @@ fn scored(
     deadline: &Deadline,
 ) -> Result<()> {
     let weight = query.weight(EnableScoring::enabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
-    let (mut good, mut scores) = (Vec::new(), Vec::new());
+    let mut good = Vec::new();
+    let mut scores = Vec::new();
     for leaf in SegmentContext::all(context.shard) {
         if deadline.ends() {
             break;

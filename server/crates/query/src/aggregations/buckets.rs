@@ -100,7 +100,8 @@ impl BucketTable {
     }
 
     fn ordinal_of_missed(&mut self, owning: u32, key: u64) -> Result<u32> {
-        let (before, hash) = (self.len(), self.hash(owning, key));
+        let before = self.len();
+        let hash = self.hash(owning, key);
         let ordinal = self.find_or_add(owning, key, hash)?;
         self.charge_since(before).map(|()| ordinal)
     }
@@ -147,7 +148,8 @@ impl BucketTable {
         if above_base >= SLOTS_MAX as u64 {
             return Ok(None);
         }
-        let (at, owning) = (above_base as usize, owning as usize);
+        let at = above_base as usize;
+        let owning = owning as usize;
         let length = self.direct.get(owning).map_or(0, Vec::len);
         if length <= at {
             let new_length = (at + 1).next_power_of_two();
@@ -196,7 +198,8 @@ impl BucketTable {
             }
             let before = self.len();
             for (at, hash) in missed.iter().copied() {
-                let (owning, key) = (owning.of(at), keys[at]);
+                let owning = owning.of(at);
+                let key = keys[at];
                 // An earlier key of the batch may have filled the slot.
                 ordinals[at] = match self.in_arrays(owning, key) {
                     Some(ordinal) => ordinal,
@@ -225,7 +228,8 @@ impl BucketTable {
     /// # Errors
     /// As [`BucketTable::ordinal`], or a sub-aggregation fails.
     pub(super) fn collect_all(&mut self, batch: &Batch<'_>, keys: &Read<u64>, subs: &mut Subs<'_>) -> Result<()> {
-        let (mut found, mut chosen) = (std::mem::take(&mut self.found), std::mem::take(&mut self.chosen));
+        let mut found = std::mem::take(&mut self.found);
+        let mut chosen = std::mem::take(&mut self.chosen);
         let needs_only_counts = subs.is_empty() && batch.weights.is_empty() && matches!(batch.owning, Owning::One(_));
         let batch = if needs_only_counts || keys.has_one_each(batch.docs.len()) { *batch } else { chosen.select(batch, &keys.at) };
         self.find_all(batch.owning, &keys.values, &mut found)?;

@@ -96,7 +96,8 @@ impl Cells {
             Cells::Geohash(_) => Point { x: x * 360.0 - 180.0, y: y * 180.0 - 90.0 },
             Cells::Tiles(_) => Point { x: x * 360.0 - 180.0, y: (PI * (2.0 * y - 1.0)).sinh().atan().to_degrees() },
         };
-        let (mut pending, mut cells) = (vec![(0, [0.0, 0.0], [1.0, 1.0])], Vec::new());
+        let mut pending = vec![(0, [0.0, 0.0], [1.0, 1.0])];
+        let mut cells = Vec::new();
         while let Some((depth, low, high)) = pending.pop() {
             if !touches(Bounds { min: point(low[0], low[1]), max: point(high[0], high[1]) }) {
                 continue;
@@ -104,7 +105,9 @@ impl Cells {
             if depth == halvings {
                 cells.push(self.of(point(f64::midpoint(low[0], high[0]), f64::midpoint(low[1], high[1])).into()));
             } else {
-                let (axis, mut middle_high, mut middle_low) = (depth as usize % 2, high, low);
+                let axis = depth as usize % 2;
+                let mut middle_high = high;
+                let mut middle_low = low;
                 middle_high[axis] = f64::midpoint(low[axis], high[axis]);
                 middle_low[axis] = middle_high[axis];
                 pending.extend([(depth + 1, low, middle_high), (depth + 1, middle_low, high)]);
@@ -172,7 +175,8 @@ mod tests {
             (0.0, 0.0, "s0000", "8/128/128"),
         ] {
             let point = GeoPoint::decode(GeoPoint { latitude, longitude }.encode());
-            let (by_hash, by_tile) = (Cells::Geohash(5), Cells::Tiles(8));
+            let by_hash = Cells::Geohash(5);
+            let by_tile = Cells::Tiles(8);
             assert_eq!((by_hash.name(by_hash.of(point)), by_tile.name(by_tile.of(point))), (geohash.to_owned(), tile.to_owned()));
             assert_eq!(Cells::tile(tile).unwrap(), by_tile.of(point));
         }

@@ -175,10 +175,12 @@ pub(super) fn each_stretch<C, K: PartialEq>(
         return Ok(());
     }
     let Some(first) = blocks.next() else { return Ok(()) };
-    let (mut start, mut current) = (docs.start, of_block(collector, first));
+    let mut start = docs.start;
+    let mut current = of_block(collector, first);
     for block in blocks {
         budget::tick();
-        let (border, next) = ((block * BLOCK) as DocId, of_block(collector, block));
+        let border = (block * BLOCK) as DocId;
+        let next = of_block(collector, block);
         if next != current {
             take(collector, std::mem::replace(&mut start, border)..border, std::mem::replace(&mut current, next))?;
         }

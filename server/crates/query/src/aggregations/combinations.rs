@@ -149,8 +149,10 @@ impl Combinations {
     /// # Errors
     /// The memory limit is exceeded.
     pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let (read, codes) = (&mut self.read, &mut self.codes);
-        let (mut owners, mut numbers) = (Vec::new(), Vec::new());
+        let read = &mut self.read;
+        let codes = &mut self.codes;
+        let mut owners = Vec::new();
+        let mut numbers = Vec::new();
         read.all(batch.docs.len(), 0);
         if let Some(tuples) = &mut self.tuples {
             for (done, level) in self.levels.iter_mut().enumerate() {
@@ -237,7 +239,8 @@ impl Combinations {
             return tuples.of(number).iter().copied().map(Some).collect();
         }
         let each = self.levels.iter().rev().map(|level| {
-            let (owner, code) = (level.owners[number as usize], level.table.keys()[number as usize]);
+            let owner = level.owners[number as usize];
+            let code = level.table.keys()[number as usize];
             number = u64::from(owner / 2);
             owner.is_multiple_of(2).then_some(code)
         });
@@ -279,7 +282,8 @@ fn cross_columns(columns: &mut [Vec<u64>], rows: &mut Read<u64>, codes: &mut Rea
 
 /// Pairs each number of a document with each of its codes. Returns the codes, and appends the owning bucket of each to `owners`.
 fn cross(numbers: &Read<u64>, codes: &Read<u64>, with_missing: bool, owners: &mut Vec<u32>) -> Read<u64> {
-    let (mut pairs, mut first) = (Read::default(), 0);
+    let mut pairs = Read::default();
+    let mut first = 0;
     for (at, number) in numbers.at.iter().zip(&numbers.values) {
         first += codes.at[first..].iter().take_while(|other| *other < at).count();
         let own = &codes.values[first..first + codes.at[first..].iter().take_while(|other| *other == at).count()];

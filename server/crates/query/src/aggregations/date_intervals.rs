@@ -88,7 +88,9 @@ impl DateIntervals {
         if !self.can_count((low, high)) {
             return None;
         }
-        let (mut counts, mut from, mut counted) = (SmallVec::new(), low, 0);
+        let mut counts = SmallVec::new();
+        let mut from = low;
+        let mut counted = 0;
         while counted < dates.len() as u64 {
             let number = self.number(from);
             let pair = self.cells[self.cell(from)];
@@ -117,7 +119,9 @@ impl DateIntervals {
         let Some(column) = whole_column(values.field(), leaf, docs) else { return Ok(None) };
         let key = CountsByInterval { column: column.to_owned(), rounding: self.rounding.clone() };
         let count = || {
-            let (mut intervals, mut numbers, mut counts) = (Self::new(&self.rounding), Read::default(), Vec::new());
+            let mut intervals = Self::new(&self.rounding);
+            let mut numbers = Read::default();
+            let mut counts = Vec::new();
             each_list(docs.clone(), &mut |docs| {
                 values.read(&Batch::of(docs))?;
                 numbers.take_over(&mut values.read, |millis| intervals.number(millis));
@@ -148,7 +152,9 @@ impl DateIntervals {
             self.cells = vec![Pair::default(); self.cells.len() * 4];
         }
         let start = self.rounding.round(millis);
-        let (end, number, cell) = (self.rounding.next(start), self.number_of_start(start), self.cell(millis));
+        let end = self.rounding.next(start);
+        let number = self.number_of_start(start);
+        let cell = self.cell(millis);
         let known = self.cells[cell];
         self.cells[cell] = match () {
             () if known.start < known.end && known.end == start => {

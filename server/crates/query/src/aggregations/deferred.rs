@@ -66,7 +66,8 @@ impl<'s> Deferred<'s> {
     /// # Errors
     /// A sub-aggregation fails.
     pub(super) fn replay(self, survivors: Option<&Survivors>, subs: &mut Subs<'_>) -> Result<()> {
-        let (mut chosen, mut docs) = (Chosen::default(), Vec::new());
+        let mut chosen = Chosen::default();
+        let mut docs = Vec::new();
         for (ord, batches) in self.segments {
             subs.open_waiting(SegmentContext::at(self.shard, ord))?;
             for Recorded { run, list, buckets, scores, weights } in batches {
@@ -103,7 +104,8 @@ pub(super) struct Survivors {
 
 impl Survivors {
     pub(super) fn new(buckets: impl Iterator<Item = u32>) -> Self {
-        let (mut numbers, mut count) = (Vec::new(), 0);
+        let mut numbers = Vec::new();
+        let mut count = 0;
         for bucket in buckets {
             numbers.resize(numbers.len().max(bucket as usize + 1), 0);
             count += 1;

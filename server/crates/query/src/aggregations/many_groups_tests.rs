@@ -88,7 +88,8 @@ fn top_groups(random: &mut Random) -> Value {
 fn with_order_and_limits(random: &mut Random, kind: &str, mut body: Value) -> Value {
     let mut order = Vec::new();
     for _ in 0..=random.below(2) {
-        let (by, direction) = (*random.of(&ORDERS), *random.of(&["asc", "desc"]));
+        let by = *random.of(&ORDERS);
+        let direction = *random.of(&["asc", "desc"]);
         order.push(json!({by: direction}));
     }
     let least = *random.of(&[0, 1, 1, 1, 2]);
@@ -122,8 +123,10 @@ fn response(shard: &ShardSearcher, body: &Value, copies: usize) -> Value {
 
 #[test]
 fn nightly_random_top_groups_are_those_of_the_general_methods() {
-    let (documents, random) = (documents(1), &mut Random(2));
-    let (fast, mut general) = (shard(&documents), shard(&documents));
+    let documents = documents(1);
+    let random = &mut Random(2);
+    let fast = shard(&documents);
+    let mut general = shard(&documents);
     general.thresholds = &GENERAL;
     for _ in 0..100 {
         let mut top = top_groups(random);
@@ -136,19 +139,23 @@ fn nightly_random_top_groups_are_those_of_the_general_methods() {
 }
 
 fn is_partitionable(shard: &ShardSearcher, body: &Value) -> bool {
-    let (source, settings) = (SearchSource::parse(body).unwrap(), Settings::new());
-    let (context, memory) = (QueryContext::of(shard, &settings, 0, &source), Memory::new(Limits::without_memory_limit()));
+    let source = SearchSource::parse(body).unwrap();
+    let settings = Settings::new();
+    let context = QueryContext::of(shard, &settings, 0, &source);
+    let memory = Memory::new(Limits::without_memory_limit());
     let aggregating = Aggregating::new(source.aggregations.as_ref().unwrap(), context, &memory).unwrap();
     aggregating.is_partitionable() && !aggregating.is_sliceable()
 }
 
 #[test]
 fn partitions_of_the_keys_give_the_top_groups_of_one_thread() {
-    let (mut documents, random) = (documents(4), &mut Random(5));
+    let mut documents = documents(4);
+    let random = &mut Random(5);
     for document in documents.iter_mut().step_by(9) {
         document["address"] = Value::Null;
     }
-    let (mut partitioned, mut whole) = (shard(&documents), shard(&documents));
+    let mut partitioned = shard(&documents);
+    let mut whole = shard(&documents);
     (partitioned.thresholds, whole.thresholds) = (&PARTITIONED, &UNPARTITIONED);
     let keys = [
         json!({"field": "wide"}),

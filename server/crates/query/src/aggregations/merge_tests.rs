@@ -74,7 +74,8 @@ fn partials(shard: &ShardSearcher, source: &SearchSource) -> Vec<Partial> {
 fn is_close(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => {
-            let (a, b) = (a.as_f64().unwrap(), b.as_f64().unwrap());
+            let a = a.as_f64().unwrap();
+            let b = b.as_f64().unwrap();
             a == b || (a - b).abs() <= 1e-9 * a.abs().max(b.abs()).max(1.0)
         }
         (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_close(a, b)),

@@ -97,7 +97,8 @@ impl Model {
             let kind = *random.of(&["min", "max", "sum", "stats", "value_count", "cardinality"]);
             return Model::Metric(kind, if kind == "cardinality" { any_field(random) } else { random.of::<&str>(&NUMBERS) });
         }
-        let (sub, field) = (Box::new(Model::random(random, depth - 1)), *random.of(&NUMBERS));
+        let sub = Box::new(Model::random(random, depth - 1));
+        let field = *random.of(&NUMBERS);
         match random.below(7) {
             0..4 => {
                 let fields: Vec<_> = (0..1 + random.below(4) / 3).map(|_| any_field(random)).collect();
@@ -112,7 +113,9 @@ impl Model {
             },
             5 => Model::Ranges { kind: "filters", ranges: (0..2).map(|_| Between::random(random)).collect(), sub },
             _ => {
-                let (count, step, overlap) = (*random.of(&[3, 14]), *random.of(&[90, 1_100]), *random.of(&[-20, 0, 0, 700]));
+                let count = *random.of(&[3, 14]);
+                let step = *random.of(&[90, 1_100]);
+                let overlap = *random.of(&[-20, 0, 0, 700]);
                 Model::Ranges {
                     kind: "range",
                     ranges: (0..count).map(|at| Between(field, at * step, (at + 1) * step + overlap)).collect(),
@@ -302,14 +305,16 @@ fn the_pages_of_a_composite_of_dates_count_every_document() {
     let shards = [0, 1, 2, 3].map(|seed| shard(&mut Random(seed), 3_000));
     assert!(shards.iter().any(|(_, documents)| documents.len() == 3_000), "only a segment without deletes is cached");
     for case in 0..32 {
-        let ((shard, documents), (field, interval, order)) = (&shards[case % 4], sources[case / 4 % 4]);
+        let (shard, documents) = &shards[case % 4];
+        let (field, interval, order) = sources[case / 4 % 4];
         let filter = Between("size", if case < 16 { -400 } else { -500 }, 5_000);
         let mut expected = BTreeMap::<i64, u64>::new();
         for document in documents.iter().filter(|document| filter.has(document)) {
             *expected.entry(document[field][0].div_euclid(interval) * interval).or_default() += 1;
         }
         let source = json!({"a": {"date_histogram": {"field": field, "fixed_interval": format!("{interval}ms"), "order": order}}});
-        let (mut composite, mut found) = (json!({"size": 600 / interval + 1, "sources": [source]}), BTreeMap::new());
+        let mut composite = json!({"size": 600 / interval + 1, "sources": [source]});
+        let mut found = BTreeMap::new();
         loop {
             let body = json!({"size": 0, "query": filter.to_json(), "aggs": {"a": {"composite": composite}}});
             let page = aggregate(shard, &body, u64::MAX).unwrap();
@@ -352,7 +357,8 @@ fn slices_choose_the_date_interval_that_one_collector_does() {
                 json!({"auto_date_histogram": {"field": field, "buckets": buckets}, "aggs": {"sum": {"sum": {"field": "size"}}}});
             let aggs = json!({"a": {"terms": {"field": "few"}, "aggs": {"a": histogram}}});
             // A minimum score has each match scored, on one thread.
-            let (sliced, scored) = (json!({"size": 0, "aggs": aggs}), json!({"size": 0, "aggs": aggs, "min_score": 0}));
+            let sliced = json!({"size": 0, "aggs": aggs});
+            let scored = json!({"size": 0, "aggs": aggs, "min_score": 0});
             assert_eq!(aggregate(&shard, &sliced, u64::MAX).unwrap(), aggregate(&shard, &scored, u64::MAX).unwrap(), "{aggs}");
         }
     }

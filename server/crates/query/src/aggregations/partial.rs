@@ -287,7 +287,8 @@ impl Buckets {
         self.totals.iter_mut().zip(&other.totals).for_each(|(total, more)| *total += more);
         let mine = std::mem::take(&mut self.list);
         self.list.reserve(mine.len().max(other.list.len()));
-        let (mut mine, mut theirs) = (mine.into_iter().peekable(), other.list.into_iter().peekable());
+        let mut mine = mine.into_iter().peekable();
+        let mut theirs = other.list.into_iter().peekable();
         loop {
             let order = match (mine.peek(), theirs.peek()) {
                 (Some(a), Some(b)) => a.key.cmp(&b.key),

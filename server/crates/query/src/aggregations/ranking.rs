@@ -63,7 +63,8 @@ impl<T> Queue<T> {
     fn sink(&mut self) {
         let mut at = 0;
         loop {
-            let (left, right) = (2 * at + 1, 2 * at + 2);
+            let left = 2 * at + 1;
+            let right = 2 * at + 2;
             let worse = if self.is_worse(right, left) { right } else { left };
             if !self.is_worse(worse, at) {
                 return;

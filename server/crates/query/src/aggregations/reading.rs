@@ -43,7 +43,8 @@ impl Read<u64> {
         self.at.clear();
         self.values.clear();
         let Some(column) = column else { return };
-        let (cardinality, mut from) = (column.cardinality(), 0);
+        let cardinality = column.cardinality();
+        let mut from = 0;
         if cardinality == Cardinality::Full
             && let [first, .., last] = docs
             && first.abs_diff(*last) as usize > docs.len() * SCATTERED_GAP
@@ -171,7 +172,8 @@ impl<T: Copy + PartialOrd> Read<T> {
             return;
         }
         if !has_repeats(&self.at) {
-            let (at, values) = (std::mem::take(&mut self.at), std::mem::take(&mut self.values));
+            let at = std::mem::take(&mut self.at);
+            let values = std::mem::take(&mut self.values);
             self.all(documents, missing);
             at.iter().zip(values).for_each(|(at, value)| self.values[*at as usize] = value);
             return;
@@ -299,7 +301,8 @@ impl Doubles {
 
     fn read_column(&mut self, docs: &[DocId]) {
         self.numbers.read(self.column.as_deref(), docs);
-        let (read, numbers) = (&mut self.read, &mut self.numbers);
+        let read = &mut self.read;
+        let numbers = &mut self.numbers;
         match self.field.kind {
             // The common types get a specialized loop.
             ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, |number| double_of(ValuesKind::Long, number)),
@@ -445,7 +448,8 @@ impl Longs {
 
     fn read_column(&mut self, docs: &[DocId]) {
         self.numbers.read(self.column.as_deref(), docs);
-        let (read, numbers) = (&mut self.read, &mut self.numbers);
+        let read = &mut self.read;
+        let numbers = &mut self.numbers;
         match self.field.kind {
             // The common types get a specialized loop.
             ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, tantivy::u64_to_i64),

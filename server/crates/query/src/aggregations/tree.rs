@@ -359,7 +359,9 @@ impl Tree {
             let reason = format!("Aggregation definition for [{name} starts with a [{}], expected a [START_OBJECT].", node.kind_name());
             return Err(parsing_at(node.location, reason));
         }
-        let (mut found, mut meta, mut subs) = (None, None, None);
+        let mut found = None;
+        let mut meta = None;
+        let mut subs = None;
         for field in node.fields() {
             let (key, value) = field?;
             match key {

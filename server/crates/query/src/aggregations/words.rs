@@ -36,7 +36,8 @@ impl Words {
             *start = sum;
         }
         memory.take(sum as usize * size_of::<u32>())?;
-        let (mut terms, mut next) = (vec![0_u32; sum as usize], starts.clone());
+        let mut terms = vec![0_u32; sum as usize];
+        let mut next = starts.clone();
         each(&index, &mut |doc, term| {
             if let Some(at) = next.get_mut(doc as usize) {
                 if let Some(slot) = terms.get_mut(*at as usize) {

@@ -82,7 +82,8 @@ impl Explain for EmptyQuery {
 
 impl Explain for TermQuery {
     fn describe(&self, shard: &ShardSearcher) -> String {
-        let (field, value) = (field_of(shard, self.term()), value_of(shard, self.term()));
+        let field = field_of(shard, self.term());
+        let value = value_of(shard, self.term());
         match self.term().typ() {
             Type::Str if field == "_field_names" => format!("FieldExistsQuery [field={value}]"),
             Type::Str | Type::Bool => format!("{field}:{value}"),

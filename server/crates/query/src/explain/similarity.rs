@@ -104,6 +104,7 @@ fn idf(containing: &[u64], documents: u64) -> Explanation {
 
 fn tf(k1: f32, b: f32, [freq, dl, avgdl]: [Explanation; 3]) -> Explanation {
     let value = freq.value() / (freq.value() + k1 * (1.0 - b + b * dl.value() / avgdl.value()));
-    let (k1, b) = (Explanation::new(k1, "k1, term saturation parameter"), Explanation::new(b, "b, length normalization parameter"));
+    let k1 = Explanation::new(k1, "k1, term saturation parameter");
+    let b = Explanation::new(b, "b, length normalization parameter");
     Explanation::new(value, "tf, computed as freq / (freq + k1 * (1 - b + b * dl / avgdl)) from:").with([freq, k1, b, dl, avgdl])
 }

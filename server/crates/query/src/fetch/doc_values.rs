@@ -33,7 +33,8 @@ pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s Search
             fields.push((name.as_str(), format.as_deref()));
         }
     }
-    let (count, limit) = (fields.len(), MAX_DOCVALUE_FIELDS.get(context.settings));
+    let count = fields.len();
+    let limit = MAX_DOCVALUE_FIELDS.get(context.settings);
     if count > limit {
         return Err(Error::illegal_argument(format!(
             "Trying to retrieve too many docvalue_fields. Must be less than or equal to: [{limit}] but was [{count}]. \
@@ -77,7 +78,8 @@ impl<'s> DocValueField<'s> {
             }
             Some((leaf, format)) if leaf.field_type.is_number() => field.decimal_format = Some(DecimalFormat::new(format)?),
             Some((leaf, _)) => {
-                let (path, type_name) = (&leaf.path, leaf.field_type.name());
+                let path = &leaf.path;
+                let type_name = leaf.field_type.name();
                 return Err(Error::illegal_argument(format!("Field [{path}] of type [{type_name}] does not support custom formats")));
             }
         }

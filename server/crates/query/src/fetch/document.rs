@@ -58,7 +58,8 @@ pub(super) struct Loader<'s> {
 
 impl<'s> Loader<'s> {
     pub(super) fn new(context: &QueryContext<'s>) -> Self {
-        let (mut levels, mut start) = (Vec::new(), 0);
+        let mut levels = Vec::new();
+        let mut start = 0;
         if let Some(scope) = context.scope {
             let paths = scope.match_indices('.').filter_map(|(end, _)| scope.get(..end)).chain([scope]);
             for path in paths.filter(|path| context.shard.schema.mapping().is_nested(path)) {
@@ -75,7 +76,8 @@ impl<'s> Loader<'s> {
         let mut parents = level(leaf.shard, leaf.segment, None)?;
         let root = Document::load_root(leaf, parents.next(doc), &is_wanted)?;
         let tree = parse_tree(&root.source)?;
-        let (mut object, mut steps) = (Some(&tree), Vec::new());
+        let mut object = Some(&tree);
+        let mut steps = Vec::new();
         for (path, name) in &self.levels {
             let objects = level(leaf.shard, leaf.segment, Some(path))?;
             let offset = objects.within(parents.block_start(doc)..doc).count();

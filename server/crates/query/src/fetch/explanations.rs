@@ -42,7 +42,8 @@ impl<'s> Explanations<'s> {
     /// Counts hits that are about to be explained.
     pub(super) fn admit(&mut self, more: usize) -> Result<()> {
         self.hits += more;
-        let (hits, clauses) = (self.hits, self.clauses);
+        let hits = self.hits;
+        let clauses = self.clauses;
         if hits.saturating_mul(clauses) <= EXPLAINED_CLAUSES_MAX {
             return Ok(());
         }

@@ -187,7 +187,8 @@ impl<'s> SourceField<'s> {
     }
 
     fn null_value(&self) -> Option<Value> {
-        let (options, field_type) = (self.leaf.options(), self.leaf.field_type);
+        let options = self.leaf.options();
+        let field_type = self.leaf.field_type;
         Some(match (options.null_value.as_ref()?, field_type) {
             (FieldValue::Text(text), _) => self.scalar(field_type, text)?,
             (FieldValue::Long(millis), FieldType::Date) => self.date(Moment::of_millis(*millis)),

@@ -79,7 +79,8 @@ impl<'s> InnerHitsFetcher<'s> {
             Relation::Parent(name) => (Join::to_parent(shard, name).map(Link::Join), None),
         };
         let Some(link) = link else { return Ok(None) };
-        let (context, source) = (outer.separate(scope), &join.request.source);
+        let context = outer.separate(scope);
+        let source = &join.request.source;
         Ok(Some(InnerHitsFetcher {
             name: join.name(),
             link,
@@ -111,7 +112,9 @@ impl<'s> InnerHitsFetcher<'s> {
     }
 
     fn find(&mut self, top_docs: &[TopDoc], budget: &mut InnerHitsBudget) -> Result<Vec<Found>> {
-        let (mut found, mut batch, mut counts) = (Vec::new(), Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut batch = Vec::new();
+        let mut counts = Vec::new();
         for top_doc in top_docs {
             let related = self.related(top_doc)?;
             budget::spend(16 + related.len());
@@ -161,7 +164,8 @@ impl<'s> InnerHitsFetcher<'s> {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(entry) => entry.insert(self.ranking.readers(context, leaf.segment)?),
             };
-            let (mut best, seq_nos) = (Best::new(limit), leaf.view.numbers(leaf.segment, "_seq_no")?);
+            let mut best = Best::new(limit);
+            let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
             for &(DocAddress { doc_id: doc, .. }, score) in in_segment {
                 budget::tick();
                 if let Some(keys) = self.ranking.keys_of(readers, doc, score, best.worst_key()) {

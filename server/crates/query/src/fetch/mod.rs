@@ -194,7 +194,8 @@ impl<'s> Fetcher<'s> {
     /// Like [`Fetcher::fetch`], in batches of doubling size, so that the best hits are whole when the timeout stops it.
     fn fetch_until_timeout(&mut self, top_docs: &[TopDoc], rescore_windows: Windows) -> Result<Vec<Hit>> {
         self.rescore_windows = rescore_windows;
-        let (mut hits, mut inner_hits) = (Vec::with_capacity(top_docs.len()), InnerHitsBudget::default());
+        let mut hits = Vec::with_capacity(top_docs.len());
+        let mut inner_hits = InnerHitsBudget::default();
         let first_batch = if self.source.has_light_fetch() { self.context.shard.thresholds.parallel_hits_min } else { 1 };
         let fetch = || -> Result<()> {
             while let Some(batch) = top_docs[hits.len()..].chunks(hits.len().max(first_batch)).next() {
@@ -225,7 +226,8 @@ impl<'s> Fetcher<'s> {
 
     fn hit(&mut self, top_doc: &TopDoc) -> Result<Hit> {
         budget::spend(64);
-        let (source, leaf) = (self.source, segment_of(self.context.shard, top_doc.address())?);
+        let source = self.source;
+        let leaf = segment_of(self.context.shard, top_doc.address())?;
         let is_identified = source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
         let is_loaded = is_identified || self.highlighter.is_some();
         let document = if is_loaded { self.loader.load(leaf, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };

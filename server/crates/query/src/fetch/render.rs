@@ -62,7 +62,8 @@ fn optional<M: SerializeMap>(map: &mut M, key: &str, value: Option<impl Serializ
 
 impl Serialize for RenderedHit<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (hit, mut map) = (self.hit, serializer.serialize_map(None)?);
+        let hit = self.hit;
+        let mut map = serializer.serialize_map(None)?;
         if hit.explanation.is_some()
             && let Some(origin) = self.origin
         {

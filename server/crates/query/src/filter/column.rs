@@ -55,7 +55,8 @@ impl InColumn {
 
     /// Returns those of `blocks` that may have a match. Skips whole groups of blocks that are outside the range.
     fn candidates(&self, blocks: Range<usize>) -> impl Iterator<Item = usize> {
-        let (first, end) = (blocks.start, blocks.end.min(self.blocks));
+        let first = blocks.start;
+        let end = blocks.end.min(self.blocks);
         let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
         let length = self.column.group_blocks();
         let groups = (first / length..end.div_ceil(length)).filter(overlaps);
@@ -136,7 +137,8 @@ impl InColumn {
             keep_between(reader, block, (self.low, self.high), &mut self.read_steps, bits);
         } else {
             self.column.read_documents(block, &mut self.read_numbers);
-            let (low, high) = (self.low, self.high);
+            let low = self.low;
+            let high = self.high;
             keep_fitting(bits, &self.read_numbers, |number| number >= low && number <= high);
         }
     }
@@ -176,7 +178,8 @@ impl Accepted {
 impl Matcher for Accepted {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         self.within.keep(block, bits)?;
-        let (InColumn { column, read_values, .. }, accepts) = (&mut self.within, &*self.accepts);
+        let InColumn { column, read_values, .. } = &mut self.within;
+        let accepts = &*self.accepts;
         let candidates = count(bits);
         budget::spend(candidates as usize);
         if candidates < SINGLE_MAX {

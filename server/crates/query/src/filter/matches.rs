@@ -56,7 +56,8 @@ pub(crate) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: 
 /// # Errors
 /// The index cannot be read.
 pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in: u64) -> Result<bool> {
-    let (mut most, mut documents) = (0, 0);
+    let mut most = 0;
+    let mut documents = 0;
     for segment in segments {
         most += u64::from(segment.matches()?.most());
         documents += u64::from(segment.leaf.segment.max_doc());
@@ -79,7 +80,9 @@ pub(crate) struct Matches<'s> {
 
 impl<'s> Matches<'s> {
     pub(super) fn new(matcher: Box<dyn Matcher + 's>, leaf: SegmentContext<'s>) -> Self {
-        let (live_docs, deleted, documents) = (leaf.shard.live_docs(leaf.ord), leaf.segment.num_deleted_docs(), leaf.segment.max_doc());
+        let live_docs = leaf.shard.live_docs(leaf.ord);
+        let deleted = leaf.segment.num_deleted_docs();
+        let documents = leaf.segment.max_doc();
         Matches { matcher, live_docs, deleted, documents, counted: Vec::new(), counted_end: 0, counted_total: 0 }
     }
 

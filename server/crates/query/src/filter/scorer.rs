@@ -151,8 +151,8 @@ mod tests {
         let random = &mut Random(3);
         let shard = shard(random, 4_000);
         for name in ["id", "size", "many"].repeat(20) {
-            let (field, low) =
-                (shard.schema.tantivy().get_field(name).unwrap(), random.below(if name == "id" { 4_000 } else { 40 }) as i64);
+            let field = shard.schema.tantivy().get_field(name).unwrap();
+            let low = random.below(if name == "id" { 4_000 } else { 40 }) as i64;
             let high = low + *random.of(&[0, 10, 900]);
             let [lower, upper] = [low, high].map(|end| Bound::Included(Term::from_field_i64(field, end)));
             let range = ColumnRange::of(&shard, &Between::new(lower, upper)).unwrap();
@@ -160,10 +160,12 @@ mod tests {
                 let Some((column, _)) = segment.fast_fields().u64_lenient(name).unwrap() else { continue };
                 let matches = |doc: &DocId| column.values_for_doc(*doc).any(|value| (i64_to_u64(low)..=i64_to_u64(high)).contains(&value));
                 let first_from = |from: DocId| (from..segment.max_doc()).find(matches).unwrap_or(TERMINATED);
-                let (mut scorer, stride) = (range.scorer(segment, 1.0).unwrap(), *random.of(&[2, 40, 700]));
+                let mut scorer = range.scorer(segment, 1.0).unwrap();
+                let stride = *random.of(&[2, 40, 700]);
                 assert_eq!(scorer.doc(), first_from(0));
                 while scorer.doc() != TERMINATED {
-                    let (before, mut target) = (scorer.doc(), scorer.doc() + 1 + random.below(stride) as DocId);
+                    let before = scorer.doc();
+                    let mut target = scorer.doc() + 1 + random.below(stride) as DocId;
                     match random.below(3) {
                         0 => assert_eq!(scorer.advance(), first_from(before + 1)),
                         1 => assert_eq!(scorer.seek(target), first_from(target)),

@@ -10,8 +10,10 @@ const ATTACHED: &str = r"[\p{Mn}\p{Me}\p{Cf}]*";
 
 /// One segment at the start of a text: words and numbers with inner punctuation, a run of one Japanese script, blanks, or one character.
 static WORD: LazyLock<Regex> = LazyLock::new(|| {
-    let (han, katakana, hiragana, voicing) =
-        (r"\u3005\u4e00-\u9fa5\uf900-\ufa2d", r"\u30a1-\u30fa\u30fd\u30fe", r"\u3041-\u3094\u309d\u309e", r"\u3099-\u309c\u30fb\u30fc");
+    let han = r"\u3005\u4e00-\u9fa5\uf900-\ufa2d";
+    let katakana = r"\u30a1-\u30fa\u30fd\u30fe";
+    let hiragana = r"\u3041-\u3094\u309d\u309e";
+    let voicing = r"\u3099-\u309c\u30fb\u30fc";
     let letters = format!(r"(?:[\p{{L}}\p{{Mc}}--[{han}{katakana}{hiragana}{voicing}]]{ATTACHED})+");
     let word = format!(r#"(?:{letters}(?:[\p{{Pd}}\p{{Pc}}\u2027"'.]{letters})*[।॥]?)"#);
     let number = r#"(?:\p{N}+(?:["',.\u066b]\p{N}+)*)"#;
@@ -22,7 +24,8 @@ static WORD: LazyLock<Regex> = LazyLock::new(|| {
 
 /// Punctuation that may end a sentence, with the closing brackets and spaces after it.
 static TERMINATOR: LazyLock<Regex> = LazyLock::new(|| {
-    let (closing, blank) = (r#".．\p{Pe}\p{Pf}"'"#, r"[\t\r\f\n\u2028\p{Zs}]");
+    let closing = r#".．\p{Pe}\p{Pf}"'"#;
+    let blank = r"[\t\r\f\n\u2028\p{Zs}]";
     compile(&format!(r"[!?。！？][!?。！？{closing}]*{blank}*\u2029?|[.．][{closing}]*{blank}*|[।॥]{blank}*|\u2029"))
 });
 

@@ -45,7 +45,8 @@ impl<'h> FieldHighlighter<'h> {
         options: &Arc<Options>,
         sought: &[Rc<HighlightLeaf>],
     ) -> Result<Self> {
-        let (shard, scope) = (context.shard, context.scope);
+        let shard = context.shard;
+        let scope = context.scope;
         let mapping = shard.schema.mapping();
         let kind = checked_kind(name, leaf, options)?;
         if options.force_source && !mapping.source_enabled() {
@@ -78,7 +79,8 @@ impl<'h> FieldHighlighter<'h> {
             let leaves = sought.iter().filter(|sought| !options.require_field_match || Some(sought.field) == field);
             Matcher::new(context, leaf, leaves.cloned().collect())
         });
-        let (matchers, options) = (matchers.collect(), Arc::clone(options));
+        let matchers = matchers.collect();
+        let options = Arc::clone(options);
         Ok(FieldHighlighter { name, leaf, options, matchers, analyzed_length, length_max, kind, shard, scope })
     }
 
@@ -98,7 +100,8 @@ impl<'h> FieldHighlighter<'h> {
     }
 
     fn values<'d>(&self, document: &'d Document<'_>) -> Vec<Text<'d>> {
-        let (mapping, options) = (self.shard.schema.mapping(), self.leaf.options());
+        let mapping = self.shard.schema.mapping();
+        let options = self.leaf.options();
         let mut path = &*self.leaf.path;
         let values = if options.store && !self.options.force_source {
             document.stored_values(mapping, path, self.scope)
@@ -126,7 +129,8 @@ impl<'h> FieldHighlighter<'h> {
             true => (document.id.to_owned(), ", and highlighting with unified or fvh highlighter"),
             false => (document.doc.to_string(), ""),
         };
-        let (field, index) = (self.name, &self.shard.shard.index);
+        let field = self.name;
+        let index = &self.shard.shard.index;
         Err(too_long_error(&format!("The length of [{field}] field of [{doc}] doc of [{index}] index"), limit, advice))
     }
 }

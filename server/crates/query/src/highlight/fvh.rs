@@ -59,7 +59,8 @@ pub(super) fn highlight(field: &FieldHighlighter<'_>, values: &[Text<'_>]) -> Ve
 impl Match {
     fn of(tokens: &[&Token], found: &Occurrences<'_>, starts: &[usize]) -> Option<Match> {
         let range_of = |run: &[&Token]| {
-            let (first, last) = (run.first()?, run.last()?);
+            let first = run.first()?;
+            let last = run.last()?;
             Some(starts.get(first.value)? + first.range.start..starts.get(last.value)? + last.range.end)
         };
         let runs = tokens.chunk_by(|a, b| b.position == a.position + 1 && a.value == b.value);
@@ -118,7 +119,8 @@ fn windows(matches: Vec<Match>, options: &Options) -> Vec<(Range<usize>, Vec<Mat
     let mut windows: Vec<(Range<usize>, Vec<Match>)> = Vec::new();
     let mut matches = matches.into_iter().filter(|found| found.marks.len() == 1 || found.range.len() <= size).peekable();
     while let Some(first) = matches.next() {
-        let (start, free) = (first.range.start, windows.last().map_or(0, |(range, _)| range.end));
+        let start = first.range.start;
+        let free = windows.last().map_or(0, |(range, _)| range.end);
         if start < free {
             continue;
         }

@@ -54,7 +54,8 @@ pub(super) struct TokenPlace {
 
 impl Matcher {
     pub(super) fn new(context: &QueryContext<'_>, field: &LeafField, leaves: Vec<Rc<HighlightLeaf>>) -> Self {
-        let (analysis, options) = (&context.shard.analysis, field.options());
+        let analysis = &context.shard.analysis;
+        let options = field.options();
         let analyzer = analysis.analyzer(&options.analyzer).or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
         let mut by_term: HashMap<String, Vec<(usize, usize)>> = HashMap::default();
         for (number, leaf) in leaves.iter().enumerate() {
@@ -210,7 +211,8 @@ fn ordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
     let mut spans = Spans::default();
     for first in slots.first().into_iter().flatten() {
         budget::spend(slots.len());
-        let (known, mut end) = (spans.tokens.len(), first.position + 1);
+        let known = spans.tokens.len();
+        let mut end = first.position + 1;
         spans.tokens.push(*first);
         spans.tokens.extend(slots.iter().skip(1).map_while(|slot| {
             let next = *slot.get(slot.partition_point(|token| token.position < end))?;

@@ -67,15 +67,19 @@ fn find_matches<'t>(matcher: &'t Matcher, tokens: &'t [Token]) -> HashMap<&'t st
 fn cut(matcher: &Matcher, text: &Text<'_>, options: &Options) -> Vec<Fragment> {
     let (tokens, places) = matcher.tokens_and_places(text);
     let terms = find_matches(matcher, &tokens);
-    let (size, keeps_spans) = (options.fragment_size, options.fragmenter == "span");
-    let (mut fragments, mut current, mut counted) = (Vec::new(), Fragment::default(), HashSet::default());
+    let size = options.fragment_size;
+    let keeps_spans = options.fragmenter == "span";
+    let mut fragments = Vec::new();
+    let mut current = Fragment::default();
+    let mut counted = HashSet::default();
     let mut uncut_until = 0;
     // OpenSearch's span fragmenter misses the first token, so the positions that it sees lag behind.
     let lag = places.first().map_or(0, |first| first.position + 1);
     for (number, token) in places.iter().enumerate() {
         let sought = token.sought.map(|index| tokens[index].term.as_str());
         let term = sought.and_then(|sought| terms.get(sought));
-        let (position, end) = (token.position.saturating_sub(lag), current.range.end);
+        let position = token.position.saturating_sub(lag);
+        let end = current.range.end;
         if number > 0 && token.range.start >= end && position >= uncut_until && options.number_of_fragments > 0 {
             uncut_until = if keeps_spans { term.and_then(|term| term.spans.get(&position).copied()).unwrap_or(0) } else { 0 };
             let leaves_enough = !keeps_spans || token.range.end + size / 2 <= text.len();

@@ -97,7 +97,8 @@ impl Highlight {
     }
 
     pub(crate) fn read(node: &Node<'_>) -> Result<Highlight> {
-        let (mut global, mut fields) = (Options::default(), None);
+        let mut global = Options::default();
+        let mut fields = None;
         for field in ObjectField::all("highlight", node)? {
             match field.key {
                 "fields" if field.node.is_object() || field.node.is_array() => fields = Some(field),

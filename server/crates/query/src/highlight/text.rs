@@ -97,7 +97,8 @@ impl<'t> Text<'t> {
         let mut marks = marks.iter().peekable();
         while let Some(mark) = marks.next() {
             budget::tick();
-            let (start, mut end) = (mark.range.start.max(done), mark.range.end);
+            let start = mark.range.start.max(done);
+            let mut end = mark.range.end;
             while let Some(overlapping) = marks.next_if(|next| next.range.start < end) {
                 end = end.max(overlapping.range.end);
             }

@@ -93,8 +93,10 @@ fn find_matches<'t>(matcher: &'t Matcher, tokens: &'t [Token]) -> Vec<Match<'t>>
 }
 
 fn passages<'t>(field: &FieldHighlighter<'_>, values: &'t [Text<'t>], mut rest: &'t [Match<'t>]) -> Vec<Passage<'t>> {
-    let (options, field_length) = (&*field.options, joined_length(values));
-    let (mut passages, mut value_offset) = (Vec::new(), 0);
+    let options = &*field.options;
+    let field_length = joined_length(values);
+    let mut passages = Vec::new();
+    let mut value_offset = 0;
     for (value, text) in values.iter().enumerate() {
         let mut cutter = Cutter::new(text);
         while let Some(start) = rest.first().filter(|first| first.token.value == value).map(|first| first.token.range.start) {

@@ -51,7 +51,8 @@ impl Query {
 
     /// Returns the ranges that every match lies in.
     pub fn required_ranges(&self) -> RequiredRanges<'_> {
-        let (mut ranges, mut required) = (Vec::new(), vec![self]);
+        let mut ranges = Vec::new();
+        let mut required = vec![self];
         while let Some(query) = required.pop() {
             ranges.extend(query.downcast::<RangeQuery>());
             if let Some(BoolQuery { must, filter, .. }) = query.downcast::<BoolQuery>() {
@@ -94,10 +95,12 @@ fn is_beside(range: &RangeQuery, shard: &ShardSearcher, now_millis: i64) -> Opti
     }
     let leaf = date_field(range, shard.schema.mapping())?;
     let (lower, upper) = range.date_ends(now_millis, leaf).ok()?;
-    let (mut are_below, mut are_above) = (true, true);
+    let mut are_below = true;
+    let mut are_above = true;
     for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
         let Some(column) = view.numbers(segment, &leaf.path).ok()?.filter(|column| column.rows() > 0) else { continue };
-        let (least, most) = (u64_to_i64(column.least()), u64_to_i64(column.most()));
+        let least = u64_to_i64(column.least());
+        let most = u64_to_i64(column.most());
         are_below &= lower.is_some_and(|lower| most < lower || (most == lower && !range.include_lower));
         are_above &= upper.is_some_and(|upper| least > upper || (least == upper && !range.include_upper));
     }

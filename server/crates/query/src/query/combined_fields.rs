@@ -31,7 +31,10 @@ struct CombinedFieldsQuery {
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
-    let (mut common, mut found, mut fields, mut options) = (Common::new(), None, Vec::new(), MatchOptions::default());
+    let mut common = Common::new();
+    let mut found = None;
+    let mut fields = Vec::new();
+    let mut options = MatchOptions::default();
     for field in body.fields() {
         let (key, value) = field?;
         match key {
@@ -150,9 +153,11 @@ impl CombinedTerm {
     }
 
     fn open(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<CombinedScorer> {
-        let (mut postings, mut lengths) = (Vec::new(), Vec::new());
+        let mut postings = Vec::new();
+        let mut lengths = Vec::new();
         for terms in self.terms.chunk_by(|one, next| one.0.field() == next.0.field()) {
-            let (field, weight) = (terms[0].0.field(), terms[0].1);
+            let field = terms[0].0.field();
+            let weight = terms[0].1;
             lengths.push((norms(reader, field)?, weight));
             for (term, _) in terms {
                 postings.extend(read_postings(reader, term, IndexRecordOption::WithFreqs)?.map(|found| (found, weight)));
@@ -190,7 +195,9 @@ impl Weight for CombinedTerm {
         if scorer.seek(doc) != doc {
             return Err(TantivyError::InvalidArgument(format!("document [{doc}] does not match")));
         }
-        let (score, frequency, idf) = (scorer.score(), scorer.frequency(), self.statistics.idf() as Score);
+        let score = scorer.score();
+        let frequency = scorer.frequency();
+        let idf = self.statistics.idf() as Score;
         let mut tf = Explanation::new("tf, computed as freq / (freq + k1 * (1 - b + b * dl / avgdl)) from:", score / idf);
         tf.add_detail(Explanation::new_with_string(format!("termFreq={frequency:?}"), frequency));
         tf.add_const("dl, length of field", scorer.length() as Score);

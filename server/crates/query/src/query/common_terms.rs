@@ -32,7 +32,8 @@ pub(super) struct Cutoff {
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
-    let (mut common, mut analyzer) = (Common::new(), None);
+    let mut common = Common::new();
+    let mut analyzer = None;
     let (field, body) = single_field("common", body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
     let mut cutoff = Cutoff { frequency: 0.01, rare: MatchOptions::default(), frequent: MatchOptions::default() };
     let found = read_value("common", body, &["query"], &mut |key, value| {
@@ -90,7 +91,8 @@ impl Cutoff {
     pub(super) fn build(&self, context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term]) -> Result<Built> {
         let documents = context.shard.counted_documents();
         let limit = if self.frequency >= 1.0 { self.frequency } else { (self.frequency * documents as f32).ceil() };
-        let (mut rare, mut frequent) = (Vec::new(), Vec::new());
+        let mut rare = Vec::new();
+        let mut frequent = Vec::new();
         for term in terms {
             let query = Rewrite::ScoringBoolean.build(context, leaf, term.field(), vec![(1.0, term.clone())])?;
             if terms.len() == 1 {
@@ -102,7 +104,8 @@ impl Cutoff {
             _ if side.all_words => Ok(count),
             minimum => minimum.as_ref().map_or(Ok(0), |minimum| minimum.of(count)),
         };
-        let (of_rare, of_frequent) = (wanted(&self.rare, rare.len())?, wanted(&self.frequent, frequent.len())?);
+        let of_rare = wanted(&self.rare, rare.len())?;
+        let of_frequent = wanted(&self.frequent, frequent.len())?;
         if rare.is_empty() {
             return Ok(at_least(if of_frequent == 0 { frequent.len() } else { of_frequent }, frequent));
         }

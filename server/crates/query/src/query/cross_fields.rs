@@ -58,7 +58,8 @@ pub(super) fn build_cross_fields(
     for (analysis, fields) in groups {
         let mut clauses = Vec::new();
         let query = if let (Analysis::Analyzer(analyzer), 2..) = (analysis, fields.len()) {
-            let (group, text) = (Group { context, fields: &fields, options, tie_breaker }, text_of(text));
+            let group = Group { context, fields: &fields, options, tie_breaker };
+            let text = text_of(text);
             let found = words(context, "multi_match", analyzer, &text)?;
             if let Some(graph) = TokenGraph::of(context, analyzer, &text, &found) {
                 Some(graph.build(context, &group, options)?)
@@ -72,7 +73,9 @@ pub(super) fn build_cross_fields(
             for (field, boost) in fields {
                 let query = match Derived::find(context, field)? {
                     Some(derived) => {
-                        let (field, text, options) = (field.to_owned(), text.clone(), options.clone());
+                        let field = field.to_owned();
+                        let text = text.clone();
+                        let options = options.clone();
                         matching(context, derived, move |context| build_match(context, &field, &text, &options))?
                     }
                     None => build_match(context, field, text, options)?,
@@ -132,10 +135,13 @@ fn blended<'w>(
     tie_breaker: f32,
 ) -> Result<Built> {
     let schema = &context.shard.schema;
-    let (mut terms, mut clauses, mut unblended) = (Vec::new(), Vec::new(), Vec::new());
+    let mut terms = Vec::new();
+    let mut clauses = Vec::new();
+    let mut unblended = Vec::new();
     for (name, boost, word) in words {
         if let Some(derived) = Derived::find(context, name)? {
-            let (name, word) = (name.to_owned(), Value::from(word));
+            let name = name.to_owned();
+            let word = Value::from(word);
             let query = matching(context, derived, move |context| term_query(context, &name, &word).map(Some))?;
             unblended.extend(query.map(|query| boosted(query, boost)));
             continue;

@@ -58,11 +58,14 @@ pub(super) fn over_fields(
     tie_breaker: f32,
     build: impl Fn(&QueryContext<'_>, &[(String, f32)]) -> Result<Option<Built>> + Send + Sync + 'static,
 ) -> Result<Option<Built>> {
-    let (build, mut clauses, mut mapped) = (Arc::new(build), Vec::new(), Vec::new());
+    let build = Arc::new(build);
+    let mut clauses = Vec::new();
+    let mut mapped = Vec::new();
     for field in fields {
         match Derived::find(context, &field.0)? {
             Some(derived) => {
-                let (build, only) = (Arc::clone(&build), [field.clone()]);
+                let build = Arc::clone(&build);
+                let only = [field.clone()];
                 let query = matching(context, derived, move |context| build(context, &only))?;
                 clauses.extend(query.map(|query| super::boosted(query, field.1)));
             }
@@ -108,7 +111,9 @@ impl std::fmt::Debug for Test {
 impl Test {
     /// Tests the documents from `first` on. The error of one is kept for it, since another clause may exclude that document.
     fn window(&self, script: &mut SegmentScript, segment: &SegmentReader, first: DocId) -> Result<Vec<Result<bool>>> {
-        let (mut outcomes, mut sources, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut outcomes = Vec::new();
+        let mut sources = Vec::new();
+        let mut bytes = 0;
         for doc in first..segment.max_doc().min(first.saturating_add(WINDOW)) {
             if self.failure.is_recorded() {
                 return self.failure.check().map(|()| Vec::new());
@@ -144,7 +149,8 @@ impl Formula for Test {
 
     fn open(&self, segment: &SegmentReader, _: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
         let (test, segment, mut script) = (self.clone(), segment.clone(), self.derived.open(segment));
-        let (mut first, mut outcomes): (DocId, Vec<Result<bool>>) = (0, Vec::new());
+        let mut first: DocId = 0;
+        let mut outcomes: Vec<Result<bool>> = Vec::new();
         Ok(Box::new(move |doc, _| {
             if doc < first || (doc - first) as usize >= outcomes.len() {
                 (first, outcomes) = (doc, test.window(&mut script, &segment, doc)?);

@@ -57,7 +57,8 @@ impl Fuzziness {
         if let Some(ends) = text.strip_prefix("AUTO:") {
             let (low, high) = ends.split_once(',').ok_or_else(refused)?;
             let read = |text: &str| text.trim().parse::<usize>().map_err(|_| refused());
-            let (low, high) = (read(low)?, read(high)?);
+            let low = read(low)?;
+            let high = read(high)?;
             if low > high {
                 return Err(Error::illegal_argument(
                     "fuzziness wrongly configured, must be: lowDistance > 0, highDistance > 0 and lowDistance <= highDistance ",

@@ -43,7 +43,8 @@ impl FuzzyQuery {
 
     /// Returns the field to search and the value as it would be indexed there, or `None` if the field is unmapped.
     pub(super) fn resolve<'q>(&'q self, context: &QueryContext<'q>) -> Result<Option<(&'q LeafField, Field, String)>> {
-        let (name, schema) = (&self.field, &context.shard.schema);
+        let name = &self.field;
+        let schema = &context.shard.schema;
         let wrong_type = |type_name: &str| {
             Error::illegal_argument(format!(
                 "Can only use fuzzy queries on keyword and text fields - not on [{name}] which is of type [{type_name}]"

@@ -16,7 +16,9 @@ pub(crate) struct Glob {
 impl Glob {
     /// Parses a `wildcard` pattern that has only `*` and escapes.
     pub(super) fn wildcard(pattern: &str) -> Glob {
-        let (mut parts, mut part, mut letters) = (Vec::new(), String::new(), pattern.chars());
+        let mut parts = Vec::new();
+        let mut part = String::new();
+        let mut letters = pattern.chars();
         while let Some(letter) = letters.next() {
             match letter {
                 '*' => parts.push(std::mem::take(&mut part)),

@@ -18,7 +18,10 @@ pub(crate) struct HybridQuery {
 }
 
 pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
-    let (mut common, mut subqueries, mut filter, mut pagination_depth) = (Common::new(), Vec::new(), None, None);
+    let mut common = Common::new();
+    let mut subqueries = Vec::new();
+    let mut filter = None;
+    let mut pagination_depth = None;
     // An alias filter or a post filter wraps the query; `HybridQuery::of` refuses other wrappers.
     if depth > 2 {
         return Err(not_top_level());

@@ -176,7 +176,8 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
     };
     let splits = leaf.options().splits_queries && context.shard.schema.leaf_field(number).is_some();
     if let Some(analyzer) = &options.analyzer
-        && leaf.field_type == FieldType::Keyword && !splits
+        && leaf.field_type == FieldType::Keyword
+        && !splits
     {
         return keyword_terms(context, (query, field), &words(context, query, analyzer, &text_of(text))?, options);
     }
@@ -191,7 +192,8 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
     let found = match &options.analyzer {
         None if splits => split_at_blanks(context, leaf, &text_of(text)),
         analyzer => {
-            let (is_phrase, text) = (query.starts_with("match_phrase"), text_of(text));
+            let is_phrase = query.starts_with("match_phrase");
+            let text = text_of(text);
             let analysis = &context.shard.analysis;
             let own = if is_phrase { analysis.search_quote_analyzer(leaf) } else { analysis.search_analyzer(leaf) };
             let analyzer = analyzer.as_deref().unwrap_or(own);
@@ -280,7 +282,8 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
     let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
     let all: Vec<Term> = terms.iter().map(|(_, term)| term.clone()).collect();
     if let Some(frequency) = options.cutoff_frequency
-        && options.fuzzy.fuzziness.is_none() && leaf.field_type == FieldType::Text
+        && options.fuzzy.fuzziness.is_none()
+        && leaf.field_type == FieldType::Text
     {
         let frequent = MatchOptions { minimum_should_match: None, ..options.clone() };
         return Cutoff { frequency, rare: options.clone(), frequent }.build(context, leaf, &all).map(Some);

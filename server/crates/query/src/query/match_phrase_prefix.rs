@@ -26,7 +26,8 @@ struct MatchPhrasePrefixQuery {
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
-    let (mut common, mut options) = (Common::new(), MatchOptions::default());
+    let mut common = Common::new();
+    let mut options = MatchOptions::default();
     let missing = |what: &str| Error::illegal_argument(format!("[{NAME}] requires {what}"));
     let (field, body) = single_field(NAME, body, &mut common)?.ok_or_else(|| missing("fieldName"))?;
     let text = read_value(NAME, body, &["query"], &mut |key, value| match key {

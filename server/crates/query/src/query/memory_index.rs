@@ -29,7 +29,9 @@ impl MemoryIndex {
         let slots = index.views()[0].numbers(index.searcher.segment_reader(0), "_seq_no")?;
         // Leave out the dfs statistics: they describe the shards of the search, not these documents.
         let resolved = Arc::new(Resolved { scripts: context.resolved.scripts.clone(), ..Resolved::default() });
-        let (settings, now_millis, clauses_max) = (context.settings.clone(), context.now_millis, context.clauses_max);
+        let settings = context.settings.clone();
+        let now_millis = context.now_millis;
+        let clauses_max = context.clauses_max;
         Ok(MemoryIndex { sources, index, slots, settings, now_millis, clauses_max, resolved })
     }
 
@@ -45,7 +47,8 @@ impl MemoryIndex {
     /// The slots of the documents that a query matches, ascending, with their scores.
     pub(super) fn search(&self, build: &dyn Fn(&QueryContext<'_>) -> Result<Built>) -> Result<Vec<(usize, Score)>> {
         budget::spend(64);
-        let (context, searcher) = (self.context(), &self.index.searcher);
+        let context = self.context();
+        let searcher = &self.index.searcher;
         let weight = without_nested(&context, build(&context)?).weight(EnableScoring::enabled_from_searcher(searcher));
         let mut scorer = weight.and_then(|weight| weight.scorer(searcher.segment_reader(0), 1.0)).map_err(index_error)?;
         let mut found = Vec::new();

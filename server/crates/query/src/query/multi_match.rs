@@ -175,7 +175,8 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
     }
     let found = once_each(found, |one, other| one * other);
     if found.len() > context.clauses_max {
-        let (count, limit) = (found.len(), context.clauses_max);
+        let count = found.len();
+        let limit = context.clauses_max;
         return Err(Error::illegal_argument(format!("field expansion matches too many fields, limit: {limit}, got: {count}")));
     }
     Ok((found, has_patterns))

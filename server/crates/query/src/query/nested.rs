@@ -30,8 +30,12 @@ pub(super) struct NestedQuery {
 }
 
 pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
-    let (mut common, mut inner_hits) = (Common::new(), None);
-    let (mut path, mut query, mut score_mode, mut ignore_unmapped) = (None, None, ScoreMode::Avg, false);
+    let mut common = Common::new();
+    let mut inner_hits = None;
+    let mut path = None;
+    let mut query = None;
+    let mut score_mode = ScoreMode::Avg;
+    let mut ignore_unmapped = false;
     for field in body.fields() {
         let (key, value) = field?;
         match key {
@@ -73,7 +77,8 @@ impl QueryBuilder for NestedQuery {
         let inner = self.query.build(&QueryContext { scope: Some(path), ..context.clone() })?;
         let mut levels = HashMap::new();
         for segment in context.shard.searcher.segment_readers() {
-            let (objects, around) = (level(context.shard, segment, Some(path))?, level(context.shard, segment, context.scope)?);
+            let objects = level(context.shard, segment, Some(path))?;
+            let around = level(context.shard, segment, context.scope)?;
             levels.insert(segment.segment_id(), Levels { objects, around });
         }
         Ok(Box::new(BlockJoinQuery { inner: Arc::from(inner), levels: Arc::new(levels), score_mode: self.score_mode }))
@@ -153,12 +158,14 @@ impl Explain for BlockJoinQuery {
         let Some((score, levels)) = at.score(self)?.zip(self.levels.get(&at.segment.segment_id())) else {
             return Ok(explain::Explanation::miss("Not a match"));
         };
-        let (first, mode) = (levels.around.block_start(at.doc), self.score_mode);
+        let first = levels.around.block_start(at.doc);
+        let mode = self.score_mode;
         let mut scorer = self.inner.weight(at.scoring()).and_then(|weight| weight.scorer(at.segment, 1.0)).map_err(index_error)?;
         let matches: Vec<_> = levels.objects.within(first..at.doc).filter_map(|doc| Some((doc, score_at(&mut scorer, doc)?))).collect();
         let decisive = matches.iter().min_by(|(_, a), (_, b)| if mode == ScoreMode::Min { a.total_cmp(b) } else { b.total_cmp(a) });
         let detail = decisive.map(|(doc, _)| Explainer { doc: *doc, ..at }.explain(&*self.inner)).transpose()?;
-        let (count, last) = (matches.len(), at.doc.saturating_sub(1));
+        let count = matches.len();
+        let last = at.doc.saturating_sub(1);
         let mode = if mode == ScoreMode::Sum { "Total".to_owned() } else { format!("{mode:?}") };
         let description = format!("Score based on {count} child docs in range from {first} to {last}, using score mode {mode}");
         Ok(explain::Explanation::new(score, description).with(detail))
@@ -208,7 +215,8 @@ impl DocSet for JoinScorer {
             return TERMINATED;
         }
         self.doc = self.around.next(first);
-        let (mut scores, mut doc) = (Scores::default(), first);
+        let mut scores = Scores::default();
+        let mut doc = first;
         while doc < self.doc {
             if self.objects.has(doc) {
                 scores.add(self.score_mode, || self.inner.score());

@@ -42,7 +42,8 @@ fn drop_unset(node: &mut Node<'_>) {
 
 /// Returns the body of the query `name` without the options that are `null`.
 pub(super) fn without_unset<'n, 'a>(name: &str, body: &'n Node<'a>) -> Cow<'n, Node<'a>> {
-    let (is_keyed, mut kept) = (KEYED_BY_FIELD.contains(&name), Cow::Borrowed(body));
+    let is_keyed = KEYED_BY_FIELD.contains(&name);
+    let mut kept = Cow::Borrowed(body);
     // The only key of such a query is its field.
     if has_unset(body) && !(is_keyed && body.fields().count() == 1) {
         drop_unset(kept.to_mut());

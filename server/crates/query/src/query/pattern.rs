@@ -86,7 +86,8 @@ pub(super) fn parse(name: &'static str, body: &Node<'_>) -> Result<Query> {
     let kind = if name == "prefix" { PatternKind::Prefix } else { PatternKind::Wildcard };
     let mut common = Common::new();
     let (field, body) = single_field(name, body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
-    let (mut case_insensitive, mut rewrite) = (false, None);
+    let mut case_insensitive = false;
+    let mut rewrite = None;
     let value = read_value(name, body, &["value", name], &mut |key, value| {
         match key {
             "case_insensitive" => case_insensitive = flag(value)?,
@@ -212,7 +213,8 @@ impl PatternQuery {
     }
 
     fn wrong_type(&self, context: &QueryContext<'_>, type_name: &str) -> Error {
-        let (kind, field) = (self.kind.name(), &self.field);
+        let kind = self.kind.name();
+        let field = &self.field;
         let reason = format!("Can only use {kind} queries on keyword and text fields - not on [{field}] which is of type [{type_name}]");
         context.query_shard(reason, None)
     }

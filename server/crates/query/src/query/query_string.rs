@@ -65,7 +65,8 @@ pub(super) struct QueryStringQuery {
 
 pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
     let mut common = Common::new();
-    let (mut text, mut tie_breaker) = (None, None);
+    let mut text = None;
+    let mut tie_breaker = None;
     let mut query = QueryStringQuery { enable_position_increments: true, allow_leading_wildcard: true, ..QueryStringQuery::default() };
     for field in body.fields() {
         let (key, value) = field?;
@@ -240,7 +241,9 @@ impl Builder<'_> {
         let is_leaf = !matches!(node, Node::All | Node::Group(_) | Node::In(..) | Node::Boosted(..) | Node::Exists(_));
         let is_cross_fields = matches!(node, Node::Words(_)) && self.query.kind == MultiMatchKind::CrossFields;
         if is_leaf && !is_cross_fields && super::derived::names_derived(self.context, fields) {
-            let (query, node, lenient) = (self.query.clone(), node.clone(), self.lenient);
+            let query = self.query.clone();
+            let node = node.clone();
+            let lenient = self.lenient;
             return super::derived::over_fields(self.context, fields, self.query.tie_breaker, move |context, fields| {
                 Builder { context, query: &query, lenient }.node(&node, fields)
             });

@@ -93,7 +93,8 @@ fn has_wildcard(token: Token<'_>) -> bool {
 
 /// Removes the backslashes of a token, and reads `\uXXXX`.
 fn unescaped(text: &str) -> Result<String, Syntax> {
-    let (mut letters, mut units) = (text.chars(), Vec::with_capacity(text.len()));
+    let mut letters = text.chars();
+    let mut units = Vec::with_capacity(text.len());
     while let Some(mut letter) = letters.next() {
         budget::tick();
         if letter == '\\' {

@@ -42,7 +42,9 @@ pub(super) enum Token<'t> {
 /// # Errors
 /// The offset at which no token begins.
 pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, usize)>, usize> {
-    let (mut found, mut at, mut is_in_range) = (Vec::new(), 0, false);
+    let mut found = Vec::new();
+    let mut at = 0;
+    let mut is_in_range = false;
     while let Some(first) = text[at..].chars().next() {
         budget::tick();
         if is_whitespace(first) {
@@ -149,7 +151,8 @@ fn closing(text: &str, mark: char) -> Option<usize> {
 
 /// Returns the length of the term at the start of `text`, and whether it has a wildcard. It ends at a letter that is not `allowed`.
 fn term_length(text: &str, allowed: fn(char) -> bool) -> (usize, bool) {
-    let (mut letters, mut is_pattern) = (text.char_indices(), false);
+    let mut letters = text.char_indices();
+    let mut is_pattern = false;
     while let Some((at, letter)) = letters.next() {
         budget::tick();
         let lacks_escaped = letter == '\\' && letters.next().is_none();

@@ -107,7 +107,8 @@ impl RangeQuery {
     fn check_type(&self, leaf: &LeafField) -> Result<()> {
         match leaf.field_type {
             other if other.has_dedicated_query() || matches!(other, FieldType::Binary | FieldType::Completion) => {
-                let (field, type_name) = (&self.field, leaf.field_type.name());
+                let field = &self.field;
+                let type_name = leaf.field_type.name();
                 Err(Error::illegal_argument(format!("Field [{field}] of type [{type_name}] does not support range queries")))
             }
             FieldType::Wildcard => Err(Error::UnsupportedOperation { reason: "TODO".to_owned() }),
@@ -169,7 +170,8 @@ impl RangeQuery {
         if low > high {
             return Ok(nothing());
         }
-        let (low, high) = (Term::from_field_u64(field, low), Term::from_field_u64(field, high));
+        let low = Term::from_field_u64(field, low);
+        let high = Term::from_field_u64(field, high);
         Ok(constant(Box::new(Between::new(Bound::Included(low), Bound::Included(high)))))
     }
 
@@ -235,7 +237,8 @@ impl RangeQuery {
         if let (Some(low), Some(high), Some(from), Some(to)) = (lower, upper, &self.lower, &self.upper)
             && low > high
         {
-            let (from, to) = (text_of(from), text_of(to));
+            let from = text_of(from);
+            let to = text_of(to);
             return Err(Error::illegal_argument(format!("Range query `from` value ({from}) is greater than `to` value ({to})")));
         }
         let low = lower.map_or(i64::MIN, |low| if self.include_lower { low } else { bound.next_bound(low, true) });
@@ -250,7 +253,8 @@ impl RangeQuery {
             Some(value) if included => Bound::Included(term(value)),
             Some(value) => Bound::Excluded(term(value)),
         };
-        let (lower, upper) = (bound(&self.lower, self.include_lower), bound(&self.upper, self.include_upper));
+        let lower = bound(&self.lower, self.include_lower);
+        let upper = bound(&self.upper, self.include_upper);
         constant(Box::new(Between::new(lower, upper)))
     }
 
@@ -304,7 +308,8 @@ impl RangeQuery {
             let term = Term::from_field_f64(field, found);
             Ok(if included { Bound::Included(term) } else { Bound::Excluded(term) })
         };
-        let (lower, upper) = (read(&self.lower, self.include_lower)?, read(&self.upper, self.include_upper)?);
+        let lower = read(&self.lower, self.include_lower)?;
+        let upper = read(&self.upper, self.include_upper)?;
         Ok(constant(Box::new(Between::new(lower, upper))))
     }
 
@@ -363,13 +368,15 @@ impl QueryBuilder for RangeQuery {
             }
             FieldTarget::Flat(flat) => {
                 context.check_expensive(EXPENSIVE)?;
-                let (lower, upper) = (self.lower.as_ref().map(text_of), self.upper.as_ref().map(text_of));
+                let lower = self.lower.as_ref().map(text_of);
+                let upper = self.upper.as_ref().map(text_of);
                 let bound = |text: &'_ Option<String>, included: bool| match text.clone() {
                     None => Bound::Unbounded,
                     Some(text) if included => Bound::Included(text),
                     Some(text) => Bound::Excluded(text),
                 };
-                let (lower, upper) = (bound(&lower, self.include_lower), bound(&upper, self.include_upper));
+                let lower = bound(&lower, self.include_lower);
+                let upper = bound(&upper, self.include_upper);
                 return Ok(flat.between(lower.as_ref().map(String::as_str), upper.as_ref().map(String::as_str)));
             }
             FieldTarget::Leaf(number, leaf) => (number, leaf),
@@ -441,6 +448,7 @@ fn whole_and_fraction(value: &Value, field_type: FieldType) -> Result<(i64, bool
 
 fn column_range(field: Field, bounds: Option<(i64, i64)>) -> Built {
     let Some((low, high)) = bounds else { return nothing() };
-    let (low, high) = (Term::from_field_i64(field, low), Term::from_field_i64(field, high));
+    let low = Term::from_field_i64(field, low);
+    let high = Term::from_field_i64(field, high);
     constant(Box::new(Between::new(Bound::Included(low), Bound::Included(high))))
 }

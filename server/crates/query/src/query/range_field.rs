@@ -59,7 +59,8 @@ impl Relation {
 
 /// Matches documents with at least one range in this relation to the query's.
 pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: Relation) -> Built {
-    let (lower, upper) = (leaf.path.to_string(), upper_name(&leaf.path));
+    let lower = leaf.path.to_string();
+    let upper = upper_name(&leaf.path);
     match asked {
         RangeBounds::Number(low, high) => {
             let (of_lower, of_upper) = relation.ends(i64_to_u64(low), i64_to_u64(high));

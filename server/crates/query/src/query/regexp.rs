@@ -14,7 +14,8 @@ pub(super) struct RegexpQuery(pub(super) PatternQuery);
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let mut common = Common::new();
     let (field, body) = single_field("regexp", body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
-    let (mut options, mut rewrite) = (RegexpOptions::default(), None);
+    let mut options = RegexpOptions::default();
+    let mut rewrite = None;
     let value = read_value("regexp", body, &["value"], &mut |key, value| {
         match key {
             "flags" => options.flags = RegexpFlags::parse(&if value.is_null() { String::new() } else { text(value)? })?,
@@ -44,7 +45,8 @@ impl QueryBuilder for RegexpQuery {
 
 /// Enforces `index.max_regex_length`. `user` names the query in the error.
 pub(super) fn check_regexp_length(context: &QueryContext<'_>, pattern: &str, user: &str) -> Result<()> {
-    let (length, limit) = (pattern.encode_utf16().count(), MAX_REGEX_LENGTH.get(context.settings));
+    let length = pattern.encode_utf16().count();
+    let limit = MAX_REGEX_LENGTH.get(context.settings);
     if length <= limit {
         return Ok(());
     }

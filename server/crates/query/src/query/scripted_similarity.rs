@@ -29,7 +29,8 @@ pub(crate) struct ScriptedSimilarity {
 impl ScriptedSimilarity {
     pub(super) fn new(context: &QueryContext<'_>, scripts: Arc<SimilarityScripts>, field: Field) -> Self {
         let runners = Mutex::new((scripts.script.1.runner(), scripts.weight_script.as_ref().map(|(_, compiled)| compiled.runner())));
-        let (shard, failure) = (context.shard.clone(), context.failure.clone());
+        let shard = context.shard.clone();
+        let failure = context.failure.clone();
         ScriptedSimilarity { scripts, runners, shard, field, sum_doc_freq: OnceLock::new(), failure }
     }
 

@@ -193,7 +193,8 @@ impl Scorer for RescoredScorer {
         let share = self.inner.score() * WITHOUT_K1_PLUS_1 / self.rarity;
         let frequency = damping(length / self.average_length) * share / (1.0 - share).max(Score::EPSILON);
         // The frequency is an integer. Rounding keeps equal scores equal.
-        let (frequency, length) = (f64::from(frequency.round().max(1.0)), f64::from(length));
+        let frequency = f64::from(frequency.round().max(1.0));
+        let length = f64::from(length);
         self.model.score(&self.words, frequency, length, self.boost)
     }
 }

@@ -165,7 +165,10 @@ impl Builder<'_> {
     fn token(&self, token: &Token) -> Result<Option<Built>> {
         if derived::names_derived(self.context, &self.fields) {
             let tie_breaker = if matches!(token, Token::Phrase(..)) { 0.0 } else { 1.0 };
-            let (query, token, lenient, has_patterns) = (self.query.clone(), token.clone(), self.lenient, self.has_patterns);
+            let query = self.query.clone();
+            let token = token.clone();
+            let lenient = self.lenient;
+            let has_patterns = self.has_patterns;
             return derived::over_fields(self.context, &self.fields, tie_breaker, move |context, fields| {
                 Builder { context, query: &query, lenient, has_patterns, fields: fields.to_vec() }.token(&token)
             });

@@ -327,7 +327,9 @@ impl<L> Reader<'_, L> {
 
     fn token(&self, level: &mut Level<L>) -> Option<Token> {
         let mut text = String::new();
-        let (mut escaped, mut is_prefix, mut is_fuzzy) = (false, false, false);
+        let mut escaped = false;
+        let mut is_prefix = false;
+        let mut is_fuzzy = false;
         while let Some(letter) = self.peek(level) {
             budget::tick();
             if !escaped {

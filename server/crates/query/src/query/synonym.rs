@@ -29,7 +29,8 @@ pub(crate) struct SynonymQuery {
 pub(super) fn synonym_query(context: &QueryContext<'_>, leaf: &LeafField, field: Field, mut terms: Vec<Term>) -> Result<Built> {
     let Some(model) = TermScoring::of(context, leaf, field) else { return Ok(constant(any_of(terms))) };
     terms.sort();
-    let (mut own, mut names) = (Counts::default(), Vec::new());
+    let mut own = Counts::default();
+    let mut names = Vec::new();
     for term in &terms {
         let counts = term_counts(context, term, &model)?;
         own = Counts { documents: own.documents.max(counts.documents), occurrences: own.occurrences.saturating_add(counts.occurrences) };

@@ -25,7 +25,9 @@ pub(super) enum ValueType {
 }
 
 pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
-    let (mut common, mut found, mut value_type) = (Common::new(), None, ValueType::Default);
+    let mut common = Common::new();
+    let mut found = None;
+    let mut value_type = ValueType::Default;
     for field in body.fields() {
         let (key, value) = field?;
         match key {

@@ -116,7 +116,8 @@ impl Minimum {
     fn required(&self, segment: &SegmentReader) -> Result<Evaluate> {
         match self {
             Minimum::Field { shard, path, numeric } => {
-                let (column, numeric) = (shard.view(segment).numbers(segment, path)?, *numeric);
+                let column = shard.view(segment).numbers(segment, path)?;
+                let numeric = *numeric;
                 let lowest = move |doc| column.as_ref()?.values(doc).min();
                 Ok(Box::new(move |doc, _| Ok(lowest(doc).map_or(f64::INFINITY, |code| numeric.decode(code)))))
             }

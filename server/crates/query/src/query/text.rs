@@ -39,8 +39,10 @@ impl std::fmt::Debug for FieldScored {
 impl FieldScored {
     fn of(context: &QueryContext<'_>, (field, local): (Field, Counts), frequency: Option<u64>, inner: Built) -> Built {
         let counts = context.shared_field_counts(field, local);
-        let (documents, tokens) = (counts.documents.max(1), counts.occurrences.max(1));
-        let (resolved, visible) = (Arc::clone(&context.resolved), context.shard.visible_counts().cloned());
+        let documents = counts.documents.max(1);
+        let tokens = counts.occurrences.max(1);
+        let resolved = Arc::clone(&context.resolved);
+        let visible = context.shard.visible_counts().cloned();
         Box::new(FieldScored { inner: Arc::from(inner), field, documents, tokens, frequency, resolved, visible })
     }
 

@@ -88,7 +88,8 @@ impl TokenGraph {
 
     /// Returns the parts in order, and fails if one has more than `limit` paths.
     pub(super) fn parts(&self, limit: usize) -> Result<Vec<Part<'_>>> {
-        let (edges, mut parts) = (self.edges(), Vec::new());
+        let edges = self.edges();
+        let mut parts = Vec::new();
         for section in sections(&edges).into_iter().filter(|section| has_words(section)) {
             parts.push(if section.iter().all(|edge| edge.from == section[0].from) {
                 Part::Stacked(section.iter().filter_map(|edge| edge.text).collect())
@@ -187,7 +188,8 @@ fn retain_connected(edges: &mut Vec<Edge<'_>>, start: usize, ends: fn(&Edge<'_>)
 fn sections<'e, 'g>(mut rest: &'e [Edge<'g>]) -> Vec<&'e [Edge<'g>]> {
     let mut sections = Vec::new();
     while let Some(first) = rest.first() {
-        let (mut count, mut end) = (1_usize, first.to);
+        let mut count = 1_usize;
+        let mut end = first.to;
         while let Some(edge) = rest.get(count).filter(|edge| edge.from < end) {
             (count, end) = (count + 1, end.max(edge.to));
         }

@@ -150,7 +150,8 @@ impl IndexQuery for ColumnPredicate {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let Self { path, accepts, .. } = self.clone();
         let predicate = move |segment: &SegmentReader| {
-            let (column, accepts) = (segment.fast_fields().u64_lenient(&name_in(segment.schema(), &path))?, Arc::clone(&accepts));
+            let column = segment.fast_fields().u64_lenient(&name_in(segment.schema(), &path))?;
+            let accepts = Arc::clone(&accepts);
             Ok(move |doc: u32| column.as_ref().is_some_and(|(column, _)| column.values_for_doc(doc).any(&*accepts)))
         };
         DocPredicateQuery::from(FunctionPredicate::from(predicate)).weight(scoring)

@@ -34,7 +34,8 @@ pub(super) struct CollapseField<'s> {
 
 impl<'s> CollapseField<'s> {
     pub(super) fn resolve(context: &QueryContext<'s>, collapse: &'s Collapse) -> Result<Self> {
-        let (shard, field) = (context.shard, &collapse.field);
+        let shard = context.shard;
+        let field = &collapse.field;
         let is_accepted =
             |field_type: FieldType| field_type == FieldType::Keyword || (field_type.is_number() && field_type != FieldType::ScaledFloat);
         Err(Error::illegal_argument(match shard.schema.mapping().field(field).map(|(_, leaf)| leaf) {
@@ -80,8 +81,10 @@ impl<'s> CollapseField<'s> {
     }
 
     fn first_of_each_group(&self, sorted: Vec<TopDoc>, limit: usize) -> Result<(Vec<TopDoc>, Vec<Value>)> {
-        let (mut heads, mut values) = (Vec::new(), Vec::new());
-        let (mut seen_in_segment, mut seen) = (HashSet::default(), HashSet::default());
+        let mut heads = Vec::new();
+        let mut values = Vec::new();
+        let mut seen_in_segment = HashSet::default();
+        let mut seen = HashSet::default();
         for top_doc in sorted {
             if heads.len() == limit {
                 break;

@@ -162,7 +162,8 @@ impl QueryPhase<'_> {
             Some(query) => self.select(source, Some(query))?,
             None => matching,
         };
-        let (index_sort, rescoring) = (index_sort(context), Rescoring::new(context, &source.rescore)?);
+        let index_sort = index_sort(context);
+        let rescoring = Rescoring::new(context, &source.rescore)?;
         let mut search = Search::new(context, source, &selection, &index_sort, deadline)?;
         let limit = source.from() + source.size();
         let (top_docs, groups) = profile.collecting.time(1, || match &source.collapse {

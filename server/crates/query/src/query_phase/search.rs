@@ -293,7 +293,8 @@ impl<'c> Search<'c> {
             if self.ended.is_some() || self.deadline.was_over() {
                 break;
             }
-            let (readers, mut collector) = (self.ranking.readers(self.context, leaf.segment)?, open(leaf)?);
+            let readers = self.ranking.readers(self.context, leaf.segment)?;
+            let mut collector = open(leaf)?;
             let deadline = self.deadline;
             self.ended = deadline.attempt(|| self.scan_segment(&*weight, leaf, &readers, &mut collector))?.unwrap_or(Some(Ended::TimedOut));
             top_docs.extend(collector.finish().iter().map(|candidate| TopDoc::of(candidate, &readers)));

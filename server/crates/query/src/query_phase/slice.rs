@@ -94,7 +94,8 @@ fn by_number(shard: &ShardSearcher, segment: &SegmentReader, column: &str, is_ow
 
 fn by_id(shard: &ShardSearcher, segment: &SegmentReader, is_own: impl Fn(u32) -> bool) -> Result<Bits> {
     let index = segment.inverted_index(shard.schema.id()).map_err(index_error)?;
-    let (mut bits, mut encoded) = (Bits::new(segment.max_doc(), false), Vec::new());
+    let mut bits = Bits::new(segment.max_doc(), false);
+    let mut encoded = Vec::new();
     let mut ids = index.terms().stream()?;
     while ids.advance() {
         encode_id(ids.key(), &mut encoded);

@@ -12,7 +12,8 @@ fn shard() -> ShardSearcher {
     open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
         for first in 0..2 {
             for id in (first..DOCUMENTS).step_by(2) {
-                let (tag, share) = ((id % 101 == 0).then(|| format!("t{}", id % 9)), (id % 3 > 0).then_some(id % 4));
+                let tag = (id % 101 == 0).then(|| format!("t{}", id % 9));
+                let share = (id % 3 > 0).then_some(id % 4);
                 index_document(schema, writer, id, &json!({"text": "a b ".repeat(1 + id % 5), "tag": tag, "share": share}));
             }
             writer.commit().unwrap();

@@ -28,7 +28,8 @@ impl ScriptField {
         if !node.is_object() {
             return Err(parsing_at(node.location, format!("Expected [START_OBJECT] in [{name}] but found [{}]", node.kind_name())));
         }
-        let (mut script, mut ignore_failure) = (None, false);
+        let mut script = None;
+        let mut ignore_failure = false;
         for field in node.fields() {
             match field? {
                 ("script", value) if !value.is_array() => script = Some(Script::parse(value)?),
@@ -59,7 +60,8 @@ impl ScriptFields {
     /// # Errors
     /// A script does not compile, or there are more than `index.max_script_fields`.
     pub(crate) fn compile(&self, context: &QueryContext<'_>) -> Result<FieldScripts> {
-        let (count, limit) = (self.0.len(), MAX_SCRIPT_FIELDS.get(context.settings));
+        let count = self.0.len();
+        let limit = MAX_SCRIPT_FIELDS.get(context.settings);
         if count > limit {
             return Err(Error::illegal_argument(format!(
                 "Trying to retrieve too many script_fields. Must be less than or equal to: [{limit}] but was [{count}]. \

@@ -37,7 +37,8 @@ impl KnnScore {
             value.ok_or_else(|| Error::illegal_argument(format!("Missing parameter [{name}]")))
         };
         let field = parameter("field")?.as_str().unwrap_or_default();
-        let (space, value) = (parameter("space_type")?.as_str().unwrap_or_default(), parameter("query_value")?);
+        let space = parameter("space_type")?.as_str().unwrap_or_default();
+        let value = parameter("query_value")?;
         let leaf = shard.schema.mapping().field(field).map(|(_, leaf)| leaf);
         let target =
             if space.eq_ignore_ascii_case("hammingbit") { Target::bits(leaf, value)? } else { Target::vector(leaf, space, value)? };
@@ -45,7 +46,8 @@ impl KnnScore {
     }
 
     pub(super) fn open(&self, segment: &SegmentReader) -> Result<Evaluate> {
-        let (mut values, target) = (DocValues::open(&self.shard, segment, &self.field)?, self.target.clone());
+        let mut values = DocValues::open(&self.shard, segment, &self.field)?;
+        let target = self.target.clone();
         Ok(Box::new(move |doc, _| Ok(target.score(&mut values, doc).map_or(0.0, f64::from))))
     }
 }

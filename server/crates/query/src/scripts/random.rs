@@ -25,7 +25,8 @@ impl RandomScores {
         if is_mapped(shard, field) {
             return Ok(());
         }
-        let (index, uuid) = (&shard.shard.index, &shard.shard.index_uuid);
+        let index = &shard.shard.index;
+        let uuid = &shard.shard.index_uuid;
         Err(Error::illegal_argument(format!(
             "Field [{field}] is not mapped on [[{index}/{uuid}]] and cannot be used as a source of random numbers."
         )))

@@ -21,7 +21,8 @@ impl Uninverted {
 
     fn read(segment: &SegmentReader, field: Field) -> Result<Self> {
         let index = segment.inverted_index(field).map_err(index_error)?;
-        let (mut terms, mut pairs) = (index.terms().stream()?, Vec::new());
+        let mut terms = index.terms().stream()?;
+        let mut pairs = Vec::new();
         while terms.advance() {
             let mut postings = index.read_postings_from_terminfo(terms.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {

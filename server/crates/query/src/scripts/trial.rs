@@ -34,7 +34,8 @@ impl ScriptTrial {
     /// # Errors
     /// The document does not fit the mapping, or the query or the script fails.
     pub fn evaluate(self, shard: &ShardSearcher, settings: &Settings) -> Result<Value> {
-        let (source, limits) = (Bytes::from(self.document), DocumentLimits::from_settings(settings));
+        let source = Bytes::from(self.document);
+        let limits = DocumentLimits::from_settings(settings);
         shard.schema.mapping().parse_document_within(ShardSearcher::TEMPORARY_ID, &source, ParseMode::Strict, limits)?;
         let index = ShardSearcher::in_memory(shard.shard.clone(), Arc::clone(&shard.schema), Arc::clone(&shard.analysis), &[source])?;
         let context = QueryContext::of(&index, settings, clock::wall_millis(), &self.search);

@@ -129,7 +129,8 @@ pub(crate) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Op
             values.sort_unstable();
             match values.len() {
                 count if count.is_multiple_of(2) => {
-                    let (low, high) = (values.get(count.checked_sub(2)? / 2)?, values.get(count / 2)?);
+                    let low = values.get(count.checked_sub(2)? / 2)?;
+                    let high = values.get(count / 2)?;
                     Some(((*low as f64 + *high as f64) / 2.0 + 0.5).floor() as i64)
                 }
                 count => values.get(count / 2).copied(),
@@ -146,7 +147,8 @@ pub(crate) fn pick_unsigned(values: impl Iterator<Item = u64>, mode: SortMode) -
     let mut values: Vec<u64> = values.collect();
     values.sort_unstable();
     let counted = if mode == SortMode::Median { values.get(values.len().checked_sub(1)? / 2..=values.len() / 2)? } else { &values };
-    let (sum, count) = (counted.iter().copied().reduce(u64::wrapping_add)?, counted.len() as u64);
+    let sum = counted.iter().copied().reduce(u64::wrapping_add)?;
+    let count = counted.len() as u64;
     Some(if mode == SortMode::Sum { sum } else { sum / count + u64::from(sum % count * 2 >= count) })
 }
 

@@ -48,9 +48,7 @@ pub(crate) fn has_words(leaf: &LeafField) -> bool {
 
 pub(crate) fn check_leaf(context: &QueryContext<'_>, spec: &SortSpec, leaf: &LeafField, has_field: bool) -> Result<()> {
     let with_words = has_words(leaf);
-    if !with_words
-        && let Some(refusal) = no_columns(&spec.field, leaf)
-    {
+    if !with_words && let Some(refusal) = no_columns(&spec.field, leaf) {
         return Err(refusal);
     }
     match leaf.field_type {

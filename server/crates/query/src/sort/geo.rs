@@ -32,7 +32,8 @@ pub(crate) struct GeoSort {
 
 impl GeoSort {
     pub(crate) fn read(options: &Node<'_>) -> Result<SortSpec> {
-        let (mut spec, mut sort) = (SortSpec::by("_geo_distance"), GeoSort { unit: "m".to_owned(), ..GeoSort::default() });
+        let mut spec = SortSpec::by("_geo_distance");
+        let mut sort = GeoSort { unit: "m".to_owned(), ..GeoSort::default() };
         for field in options.fields() {
             let (key, node) = field?;
             if !node.is_null() && !spec.take_shared(key, node)? && !sort.take(key, node)? {
@@ -121,7 +122,8 @@ impl GeoSort {
 
     pub(crate) fn open(&self, context: &QueryContext<'_>, segment: &SegmentReader, spec: &SortSpec) -> Result<Distances> {
         let leaf = context.shard.schema.mapping().field(&self.field);
-        let (mode, unit) = (spec.effective_mode(), self.unit_meters()?);
+        let mode = spec.effective_mode();
+        let unit = self.unit_meters()?;
         // OpenSearch leaves the simplest sort to Lucene, which always measures arcs.
         let is_simplest =
             self.origins.len() == 1 && unit == 1.0 && spec.nested.is_none() && (mode, spec.order) == (SortMode::Min, SortOrder::Asc);

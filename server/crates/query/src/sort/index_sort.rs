@@ -52,7 +52,8 @@ fn read(settings: &Settings) -> Result<Vec<SortSpec>> {
         };
         let Some(values) = settings.list(key) else { continue };
         if values.len() != fields.len() {
-            let (fields, values) = (fields.join(", "), values.join(", "));
+            let fields = fields.join(", ");
+            let values = values.join(", ");
             return Err(Error::illegal_argument(format!("index.sort.field:[{fields}] {key}:[{values}], size mismatch")));
         }
         specs.iter_mut().zip(&values).try_for_each(|(spec, value)| take(spec, option, value)).map_err(Error::illegal_argument)?;

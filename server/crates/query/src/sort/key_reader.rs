@@ -349,7 +349,8 @@ impl<'r> BlockKeys<'r> {
     fn keys_between(&self, bounds: Option<(Option<(u64, u64)>, bool)>) -> (u64, u64) {
         let missing = self.apply_direction(self.missing);
         let Some((Some((low, high)), all_present)) = bounds else { return (missing, missing) };
-        let (low, high) = (self.key_of(low), self.key_of(high));
+        let low = self.key_of(low);
+        let high = self.key_of(high);
         let (low, high) = (low.min(high), low.max(high));
         if all_present { (low, high) } else { (low.min(missing), high.max(missing)) }
     }

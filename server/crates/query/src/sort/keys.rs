@@ -69,9 +69,7 @@ impl<'s> SortKey<'s> {
     pub(crate) fn resolve(context: &QueryContext<'s>, spec: &'s SortSpec) -> Result<SortKey<'s>> {
         // An unmapped field is not inside any nested object.
         let is_unmapped = spec.unmapped_type.is_some() && context.shard.schema.mapping().field(&spec.field).is_none();
-        if !is_unmapped
-            && let Some(nested) = &spec.nested
-        {
+        if !is_unmapped && let Some(nested) = &spec.nested {
             nested.check(context)?;
         }
         let source = match spec.computed.as_deref() {

@@ -45,7 +45,8 @@ impl NestedSort {
             if sort.levels.len() >= LEVELS_MAX {
                 return Err(Error::illegal_argument(format!("more than [{LEVELS_MAX}] nested objects in a sort")));
             }
-            let (mut path, mut filter) = (None, None);
+            let mut path = None;
+            let mut filter = None;
             for field in node.fields() {
                 let (key, value) = field?;
                 match key {

@@ -29,7 +29,9 @@ pub(crate) struct ScriptSort {
 
 impl ScriptSort {
     pub(crate) fn read(options: &Node<'_>) -> Result<SortSpec> {
-        let (mut spec, mut script, mut is_text) = (SortSpec::by(NAME), None, None);
+        let mut spec = SortSpec::by(NAME);
+        let mut script = None;
+        let mut is_text = None;
         for field in options.fields() {
             let (key, node) = field?;
             let failed = |cause| failed_at(NAME, key, node.location, cause);
@@ -45,7 +47,8 @@ impl ScriptSort {
         }
         let (script, is_text) = script.zip(is_text).ok_or_else(|| required(options, &["script", "type"]))?;
         if let Some(mode) = options.get("mode")
-            && is_text && !matches!(spec.mode, Some(SortMode::Min | SortMode::Max))
+            && is_text
+            && !matches!(spec.mode, Some(SortMode::Min | SortMode::Max))
         {
             let reason = format!("script sort of type [string] doesn't support mode [{}]", mode.as_str().unwrap_or_default());
             return Err(failed_at(NAME, "mode", mode.location, Error::illegal_argument(reason)));
@@ -62,7 +65,8 @@ impl ScriptSort {
     }
 
     pub(crate) fn open(&self, context: &QueryContext<'_>, script: SegmentScript, spec: &SortSpec) -> ScriptKeys {
-        let (mode, failure) = (spec.effective_mode(), context.failure.clone());
+        let mode = spec.effective_mode();
+        let failure = context.failure.clone();
         ScriptKeys { script: RefCell::new(script), is_text: self.is_text, is_ascending: spec.order == SortOrder::Asc, mode, failure }
     }
 }

@@ -12,7 +12,8 @@ use tandem_common::Result;
 /// A value is not valid for its field.
 pub(crate) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Option<&[Value]>) -> Result<Option<SmallVec<[u64; 2]>>> {
     let Some(values) = values else { return Ok(None) };
-    let (mut after, mut remaining) = (SmallVec::new(), keys.len());
+    let mut after = SmallVec::new();
+    let mut remaining = keys.len();
     for ((key, reader), value) in keys.iter().zip(readers).zip(values) {
         remaining -= 1;
         if let Some(script) = reader.text_script() {

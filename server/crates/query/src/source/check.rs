@@ -23,7 +23,9 @@ impl SearchSource {
     }
 
     fn check_combinations(&self) -> Result<()> {
-        let (scrolls, continues, collapses) = (self.scroll.is_some(), self.search_after.is_some(), self.collapse.is_some());
+        let scrolls = self.scroll.is_some();
+        let continues = self.search_after.is_some();
+        let collapses = self.collapse.is_some();
         let loads_nothing = self.stored_fields == Some(StoredFields::None);
         // Under any other sort, a group could have hits on both sides of `search_after`, and come twice.
         let sorts_by_group = matches!((&self.collapse, self.sort.as_slice()), (Some(collapse), [only]) if only.field == collapse.field);
@@ -83,7 +85,9 @@ impl SearchSource {
     fn check_slices(&self, settings: &Settings) -> Result<()> {
         let Some(slice) = &self.slice else { return Ok(()) };
         let setting = if self.scroll.is_some() { &MAX_SLICES_PER_SCROLL } else { &MAX_SLICES_PER_PIT };
-        let (count, limit, key) = (slice.max as usize, setting.get(settings), setting.definition().key);
+        let count = slice.max as usize;
+        let limit = setting.get(settings);
+        let key = setting.definition().key;
         if count <= limit {
             return Ok(());
         }

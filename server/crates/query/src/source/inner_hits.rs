@@ -46,7 +46,8 @@ impl InnerHitsRequest {
     }
 
     pub(super) fn read_for_collapse(node: &Node<'_>) -> Result<Self> {
-        let (mut name, mut source) = (None, SearchSource { size: Some(SIZE_DEFAULT), ..SearchSource::default() });
+        let mut name = None;
+        let mut source = SearchSource { size: Some(SIZE_DEFAULT), ..SearchSource::default() };
         read_object("inner_hits", node, &KEYS, &mut |key, value| {
             match key {
                 "name" => name = Some(string(value)?),
@@ -64,7 +65,8 @@ impl InnerHitsRequest {
     }
 
     pub(crate) fn check_window(&self, settings: &Settings) -> Result<()> {
-        let (asked, window) = (self.source.from() + self.source.size(), MAX_INNER_RESULT_WINDOW.get(settings));
+        let asked = self.source.from() + self.source.size();
+        let window = MAX_INNER_RESULT_WINDOW.get(settings);
         if asked <= window {
             return Ok(());
         }

@@ -26,7 +26,8 @@ pub struct PointInTime {
 
 impl PointInTime {
     pub(super) fn read(node: &Node<'_>) -> Result<Self> {
-        let (mut id, mut keep_alive) = (None, None);
+        let mut id = None;
+        let mut keep_alive = None;
         read_object("pit", node, &["id", "keep_alive"], &mut |key, value| {
             match key {
                 "id" => id = Some(string(value)?),
@@ -65,7 +66,9 @@ impl Slice {
     /// # Errors
     /// An unknown key, or an `id` or `max` that is missing or out of range.
     pub fn read(node: &Node<'_>) -> Result<Self> {
-        let (mut field, mut id, mut max) = ("_id".to_owned(), None, None);
+        let mut field = "_id".to_owned();
+        let mut id = None;
+        let mut max = None;
         let at_least = |value: &Node<'_>, least: u32, reason: &str| {
             u32::try_from(integer(value)?).ok().filter(|number| *number >= least).ok_or_else(|| Error::illegal_argument(reason))
         };
@@ -96,7 +99,8 @@ impl Slice {
     /// Returns which part of the shard belongs to the slice and how many parts the shard has, or `None` if no part belongs to it. Whole
     /// shards are assigned to slices, and are divided only if there are more slices than shards.
     pub(crate) fn part_of_shard(&self) -> Option<(u32, u32)> {
-        let (position, count) = (self.shard_position, self.shard_count.max(1));
+        let position = self.shard_position;
+        let count = self.shard_count.max(1);
         if self.max < count {
             return (position.checked_rem(self.max) == Some(self.id)).then_some((0, 1));
         }

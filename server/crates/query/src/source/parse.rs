@@ -179,7 +179,8 @@ fn parse_fields(key: &str, node: &Node<'_>) -> Result<Vec<(String, Option<String
         if !item.is_object() {
             return Ok((text_of(&item.to_value()?), None));
         }
-        let (mut name, mut format) = (None, None);
+        let mut name = None;
+        let mut format = None;
         for field in item.fields() {
             let (key, value) = field?;
             match key {
@@ -280,7 +281,9 @@ pub(super) fn integer(node: &Node<'_>) -> Result<i32> {
     match &node.value {
         NodeValue::Number(text) => {
             let (line, column) = node.after();
-            let (least, most, location) = (i32::MIN, i32::MAX, json::location_text(line, column));
+            let least = i32::MIN;
+            let most = i32::MAX;
+            let location = json::location_text(line, column);
             Err(Error::InputCoercion { reason: format!("Numeric value ({text}) out of range of int ({least} - {most})\n at {location}") })
         }
         _ => Err(Error::illegal_argument(format!("Value [{text}] is out of range for an integer"))),

@@ -31,7 +31,8 @@ enum ScoreMode {
 
 impl Rescorer {
     pub(super) fn read(node: &Node<'_>) -> Result<Self> {
-        let (mut window_size, mut rescorer) = (WINDOW_SIZE_DEFAULT, None);
+        let mut window_size = WINDOW_SIZE_DEFAULT;
+        let mut rescorer = None;
         for field in node.fields() {
             match field? {
                 ("query", value) if value.is_object() => rescorer = Some(Self::read_query(value)?),
@@ -47,7 +48,10 @@ impl Rescorer {
     }
 
     fn read_query(node: &Node<'_>) -> Result<Self> {
-        let (mut query, mut query_weight, mut rescore_query_weight, mut score_mode) = (None, 1.0, 1.0, ScoreMode::Total);
+        let mut query = None;
+        let mut query_weight = 1.0;
+        let mut rescore_query_weight = 1.0;
+        let mut score_mode = ScoreMode::Total;
         read_object("query", node, &["rescore_query", "query_weight", "rescore_query_weight", "score_mode"], &mut |key, value| {
             match key {
                 "rescore_query" => query = Some(Query::read(value)?),

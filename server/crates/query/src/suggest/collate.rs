@@ -24,7 +24,9 @@ pub(super) struct Collate {
 impl Collate {
     /// Returns `None` if there is no query.
     pub(super) fn read(node: &Node<'_>) -> Result<Option<Self>> {
-        let (mut query, mut params, mut prune) = (None, Map::new(), false);
+        let mut query = None;
+        let mut params = Map::new();
+        let mut prune = false;
         for field in ObjectField::all("collate", node)? {
             match field.key {
                 "query" => query = Some(Script::parse(field.node)?),

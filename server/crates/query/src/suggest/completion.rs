@@ -165,7 +165,9 @@ fn collect(
     index: &InvertedIndexReader,
     entries: Entries<'_>,
 ) -> Result<BTreeMap<u32, Suggestion>> {
-    let (mut found, mut texts, mut term) = (BTreeMap::new(), HashSet::new(), Vec::new());
+    let mut found = BTreeMap::new();
+    let mut texts = HashSet::new();
+    let mut term = Vec::new();
     for (ordinal, boost) in entries {
         index.terms().ord_to_term(ordinal as u64, &mut term)?;
         let entry = String::from_utf8_lossy(&term);

@@ -21,7 +21,8 @@ impl ContextFilter {
             return requested.map_or(Ok(ContextFilter(None)), unexpected);
         }
         let json = requested.map_or_else(|| "{}".to_owned(), Value::to_string);
-        let (tree, mut boosts) = (parse_tree(json.as_bytes())?, BTreeMap::new());
+        let tree = parse_tree(json.as_bytes())?;
+        let mut boosts = BTreeMap::new();
         for field in ObjectField::all("contexts", &tree)? {
             let context = CompletionContext::named(contexts, field.key)?;
             for clause in if field.node.is_array() { field.node.items().collect::<Result<_>>()? } else { vec![field.node] } {
@@ -58,7 +59,9 @@ impl ContextFilter {
 
 fn read_category(context: &CompletionContext, clause: &Node<'_>) -> Result<(String, u32)> {
     let invalid = || Error::XContentParse { reason: "category context must be a string, number or boolean".to_owned(), cause: None };
-    let (mut value, mut boost, mut is_prefix) = (clause, 1, false);
+    let mut value = clause;
+    let mut boost = 1;
+    let mut is_prefix = false;
     for field in ObjectField::all("category", clause).unwrap_or_default() {
         match field.key {
             "context" => value = field.node,
@@ -75,7 +78,10 @@ fn read_category(context: &CompletionContext, clause: &Node<'_>) -> Result<(Stri
 }
 
 fn read_geo(context: &CompletionContext, indexed: usize, clause: &Node<'_>) -> Result<Vec<(String, u32)>> {
-    let (mut point, mut boost, mut precision, mut neighbours) = (clause.to_value()?, 1, indexed, Vec::new());
+    let mut point = clause.to_value()?;
+    let mut boost = 1;
+    let mut precision = indexed;
+    let mut neighbours = Vec::new();
     if let Value::Object(fields) = &mut point {
         fields.retain(|key, _| key == "lat" || key == "lon");
     }

@@ -23,7 +23,8 @@ impl StringDistance {
 
     pub(super) fn similarity(self, a: &str, b: &str) -> f32 {
         let lengths = (a.chars().count().max(1) as f32, b.chars().count().max(1) as f32);
-        let (shorter, longer) = (lengths.0.min(lengths.1), lengths.0.max(lengths.1));
+        let shorter = lengths.0.min(lengths.1);
+        let longer = lengths.0.max(lengths.1);
         match self {
             Self::DamerauLevenshtein => 1.0 - strsim::osa_distance(a, b) as f32 / shorter,
             Self::Levenshtein => 1.0 - strsim::levenshtein(a, b) as f32 / longer,
@@ -44,7 +45,8 @@ fn bigram_distance(a: &str, b: &str) -> f32 {
     let columns = bigrams(b);
     let mut row: Vec<f32> = (1..=columns.len()).map(|length| length as f32).collect();
     for (done, from) in bigrams(a).into_iter().enumerate() {
-        let (mut diagonal, mut left) = (done as f32, done as f32 + 1.0);
+        let mut diagonal = done as f32;
+        let mut left = done as f32 + 1.0;
         for (cell, to) in row.iter_mut().zip(&columns) {
             let compared = if from.0.is_none() && to.0.is_none() { 1.0 } else { 2.0 };
             let cost = (f32::from(from.0 != to.0) + f32::from(from.1 != to.1)) / compared;

@@ -63,7 +63,8 @@ impl<'g> Generator<'g> {
     /// Returns `None` if the field has no terms on this shard.
     pub(super) fn open(shard: &ShardSearcher, options: &'g GeneratorOptions, likelihood: f32) -> Result<Option<Self>> {
         let filter = |name: &Option<String>| name.as_ref().map(|name| analyzer(shard, name)).transpose();
-        let (pre_filter, post_filter) = (filter(&options.pre_filter)?, filter(&options.post_filter)?);
+        let pre_filter = filter(&options.pre_filter)?;
+        let post_filter = filter(&options.post_filter)?;
         let dictionary = Dictionary::open(shard, &options.field)?;
         Ok((dictionary.tokens() > 0).then_some(Generator { options, dictionary, pre_filter, post_filter, likelihood }))
     }
@@ -103,7 +104,8 @@ impl<'g> Generator<'g> {
     }
 
     fn candidate(&self, term: &str, likelihood: f32) -> Result<Candidate> {
-        let (likelihood, total_freq) = (f64::from(likelihood), self.dictionary.total_freq(term)?);
+        let likelihood = f64::from(likelihood);
+        let total_freq = self.dictionary.total_freq(term)?;
         let score = likelihood * ((total_freq + 1) as f64 / (self.dictionary.tokens() + 1) as f64);
         Ok(Candidate { term: term.to_owned(), likelihood, total_freq, score })
     }

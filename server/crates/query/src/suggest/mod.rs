@@ -89,7 +89,8 @@ impl<'i> Input<'i> {
         if let Some(analyzer) = &self.analyzer {
             return analyzer.tokens(text);
         }
-        let (end_offset, normalizer) = (text.len(), self.leaf.options().normalizer.as_ref());
+        let end_offset = text.len();
+        let normalizer = self.leaf.options().normalizer.as_ref();
         let text = normalizer.map_or_else(|| text.to_owned(), |name| self.shard.analysis.normalize(name, text));
         vec![Token {
             text,

@@ -55,7 +55,8 @@ impl Path {
 pub(super) fn suggest(input: &Input<'_>, options: &PhraseOptions, context: &QueryContext<'_>) -> Result<Suggested> {
     let length = input.text.encode_utf16().count();
     let mut entry = CorrectionEntry { text: input.text.to_owned(), offset: 0, length, options: Vec::new(), cutoff: None };
-    let (slots, dictionary) = (slots(input, options)?, Dictionary::open(input.shard, &input.leaf.path)?);
+    let slots = slots(input, options)?;
+    let dictionary = Dictionary::open(input.shard, &input.leaf.path)?;
     if !slots.is_empty() && dictionary.tokens() > 0 {
         let model = LanguageModel::new(dictionary, options.smoothing, &options.separator);
         let gram_size = options.gram_size.unwrap_or_else(|| shingle_size(input)).min(3);

@@ -74,7 +74,8 @@ impl PhraseOptions {
 }
 
 fn read_tags(node: &Node<'_>) -> Result<Option<(String, String)>> {
-    let (mut pre, mut post) = (None, None);
+    let mut pre = None;
+    let mut post = None;
     for field in ObjectField::all("highlight", node)? {
         match field.key {
             "pre_tag" => pre = Some(field.text()?.to_owned()),

@@ -122,7 +122,8 @@ impl<'p> Prefix<'p> {
                 match_fuzzy(rest, key, *options).map(|it| PrefixMatch { boost: it.boost.map(|boost| exact.len() + boost), ..it })
             }
             Prefix::Regex(automaton) => {
-                let (mut state, mut length) = (automaton.start(), 0);
+                let mut state = automaton.start();
+                let mut length = 0;
                 while !automaton.is_match(&state) && automaton.can_match(&state) {
                     state = automaton.accept(&state, *key.get(length)?);
                     length += 1;
@@ -138,7 +139,8 @@ impl<'p> Prefix<'p> {
 fn match_fuzzy(typed: &[&[u8]], key: &[u8], options: FuzzyOptions) -> Option<PrefixMatch> {
     // Each state holds the number of typed units consumed, the number of edits used, and the unit that would complete a transposition.
     let mut states: Vec<(usize, usize, Option<&[u8]>)> = vec![(0, 0, None)];
-    let (mut units, mut length) = (options.units(key), 0);
+    let mut units = options.units(key);
+    let mut length = 0;
     while !states.iter().any(|(consumed, edits, owed)| owed.is_none() && typed.len() + edits <= consumed + options.edits) {
         if states.is_empty() {
             return Some(PrefixMatch { length, boost: None });

@@ -72,7 +72,8 @@ impl Common {
 impl SuggestRequest {
     /// Parses `suggest` into its entries, ordered by name.
     pub(crate) fn read(node: &Node<'_>) -> Result<Vec<SuggestRequest>> {
-        let (mut requests, mut global_text) = (Vec::new(), None);
+        let mut requests = Vec::new();
+        let mut global_text = None;
         for field in node.fields() {
             let (name, entry) = field?;
             if entry.is_object() {
@@ -92,7 +93,10 @@ impl SuggestRequest {
     }
 
     pub(super) fn read_entry(name: &str, entry: &Node<'_>) -> Result<SuggestRequest> {
-        let (mut text, mut regex, mut found, mut common) = (None, None, None, Common::default());
+        let mut text = None;
+        let mut regex = None;
+        let mut found = None;
+        let mut common = Common::default();
         for field in entry.fields() {
             let (key, value) = field?;
             match key {

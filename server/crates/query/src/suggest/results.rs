@@ -102,7 +102,8 @@ pub(super) fn boosted(weight: u32, boost: Option<u32>) -> u64 {
 pub fn reduce_suggestions(requests: &[SuggestRequest], shards: Vec<Vec<Suggested>>) -> Result<Vec<Suggested>> {
     let mut shards: Vec<_> = shards.into_iter().map(Vec::into_iter).collect();
     let reduce = |request: &SuggestRequest| {
-        let (mut completions, mut corrections) = (Vec::new(), Vec::new());
+        let mut completions = Vec::new();
+        let mut corrections = Vec::new();
         for (shard_position, shard) in (0..).zip(&mut shards) {
             match shard.next() {
                 Some(Suggested::Completions(found)) => completions.extend(found.into_iter().map(|it| Suggestion { shard_position, ..it })),

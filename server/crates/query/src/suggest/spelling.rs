@@ -37,7 +37,8 @@ pub(super) enum Sort {
 impl Sort {
     pub(super) fn keep_best(self, options: &mut Vec<Correction>, size: usize) {
         options.sort_by(|a, b| {
-            let (score, frequency) = (b.score.total_cmp(&a.score), b.freq.cmp(&a.freq));
+            let score = b.score.total_cmp(&a.score);
+            let frequency = b.freq.cmp(&a.freq);
             let order = if matches!(self, Sort::Score) { score.then(frequency) } else { frequency.then(score) };
             order.then_with(|| a.text.cmp(&b.text))
         });
@@ -201,8 +202,8 @@ impl Dictionary {
             }
             let near = self.near(token, edits, options.prefix_length.max(usize::from(edits) - 1))?;
             let scored = near.into_iter().filter(|(text, freq)| text != token && *freq >= required).map(|(text, freq)| {
-                let (closeness, score) =
-                    (StringDistance::DamerauLevenshtein.similarity(token, &text), options.distance.similarity(token, &text));
+                let closeness = StringDistance::DamerauLevenshtein.similarity(token, &text);
+                let score = options.distance.similarity(token, &text);
                 (closeness, Correction { text, score, freq: Some(freq), ..Correction::default() })
             });
             let mut accurate: Vec<_> = scored.filter(|(_, option)| option.score >= options.accuracy).collect();

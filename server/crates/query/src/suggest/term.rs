@@ -26,7 +26,8 @@ pub(super) fn suggest(input: &Input<'_>, options: &SpellingOptions) -> Result<Su
     let units = |start: usize, end: usize| input.text.get(start..end).unwrap_or_default().encode_utf16().count();
     let entry = |token: Token| {
         let options = dictionary.corrections(&token.text, options, input.request.common.shard_size())?;
-        let (offset, length) = (units(0, token.start_offset), units(token.start_offset, token.end_offset));
+        let offset = units(0, token.start_offset);
+        let length = units(token.start_offset, token.end_offset);
         Ok(CorrectionEntry { text: token.text, offset, length, options, cutoff: None })
     };
     Ok(Suggested::Corrections { entries: tokens.into_iter().map(entry).collect::<Result<_>>()? })

@@ -19,7 +19,8 @@ pub(super) struct Weights {
 
 impl Weights {
     pub(super) fn load(dictionary: &TermDictionary) -> Result<Self> {
-        let (mut entries, mut terms) = (Vec::with_capacity(dictionary.num_terms()), dictionary.stream()?);
+        let mut entries = Vec::with_capacity(dictionary.num_terms());
+        let mut terms = dictionary.stream()?;
         while terms.advance() {
             entries.push(std::str::from_utf8(terms.key()).ok().and_then(split_completion_entry).map_or(0, |(weight, _)| weight));
         }

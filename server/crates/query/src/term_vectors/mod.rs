@@ -62,7 +62,8 @@ impl Default for TermFilter {
 
 impl TermFilter {
     pub(crate) fn accepts_term(&self, term: &str, frequency: usize) -> bool {
-        let (length, (shortest, longest)) = (term.encode_utf16().count(), self.word_length);
+        let length = term.encode_utf16().count();
+        let (shortest, longest) = self.word_length;
         (self.term_freq.0..=self.term_freq.1).contains(&frequency) && length >= shortest && (longest == 0 || length <= longest)
     }
 
@@ -166,7 +167,8 @@ fn render_token(occurrence: &Occurrence, options: &TermVectorOptions) -> Value {
 }
 
 fn best_terms<'t>(terms: &'t Terms, statistics: &FieldStatistics<'_>, filter: &TermFilter) -> Result<BTreeMap<&'t String, f32>> {
-    let (documents, mut scored) = (statistics.doc_count()?, Vec::new());
+    let documents = statistics.doc_count()?;
+    let mut scored = Vec::new();
     for (term, occurrences) in terms.iter().filter(|(term, occurrences)| filter.accepts_term(term, occurrences.len())) {
         budget::spend(16);
         let doc_freq = statistics.doc_freq(term)?;

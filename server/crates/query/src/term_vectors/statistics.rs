@@ -29,7 +29,8 @@ pub(super) struct FieldStatistics<'s> {
 impl FieldStatistics<'_> {
     /// The documents with a term in the field.
     pub(super) fn doc_count(&self) -> Result<u64> {
-        let (shard, path) = (self.shard, &self.leaf.path);
+        let shard = self.shard;
+        let path = &self.leaf.path;
         let count = u64::from(!self.unrefreshed.is_empty());
         if !shard.schema.is_counted(path) {
             let (present, wordless) = shard.schema.field_name_terms(path);
@@ -84,7 +85,8 @@ pub(crate) fn sum_doc_freq(shard: &ShardSearcher, field: Field) -> Result<u64> {
 }
 
 fn postings_of(index: &InvertedIndexReader) -> tantivy::Result<u64> {
-    let (mut terms, mut sum) = (index.terms().stream()?, 0);
+    let mut terms = index.terms().stream()?;
+    let mut sum = 0;
     while terms.advance() {
         sum += u64::from(terms.value().doc_freq);
     }

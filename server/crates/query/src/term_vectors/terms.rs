@@ -50,9 +50,12 @@ impl<'s> DocumentTerms<'s> {
 
     /// Analyzes a field. An `analyzer` that exists replaces the field's own.
     pub(crate) fn terms(&self, number: u32, leaf: &LeafField, analyzer: Option<&str>) -> Terms {
-        let (analysis, options) = (&self.shard.analysis, leaf.options());
+        let analysis = &self.shard.analysis;
+        let options = leaf.options();
         let name = analyzer.filter(|name| analysis.analyzer(name).is_some()).or(leaf.field_type.is_text().then_some(&options.analyzer));
-        let (mut terms, mut position, mut offset) = (Terms::new(), 0, 0);
+        let mut terms = Terms::new();
+        let mut position = 0;
+        let mut offset = 0;
         for text in self.texts.get(&number).into_iter().flatten() {
             let units = utf16_offsets(text);
             let occurrence = |position, start: usize, end: usize| Occurrence {
@@ -80,7 +83,8 @@ impl<'s> DocumentTerms<'s> {
 
 /// The UTF-16 offset of each byte of a text, and of its end.
 fn utf16_offsets(text: &str) -> Vec<u32> {
-    let (mut offsets, mut units) = (Vec::with_capacity(text.len() + 1), 0);
+    let mut offsets = Vec::with_capacity(text.len() + 1);
+    let mut units = 0;
     for letter in text.chars() {
         offsets.extend(std::iter::repeat_n(units, letter.len_utf8()));
         units += letter.len_utf16() as u32;

@@ -167,7 +167,8 @@ fn ci_every_fast_path_gives_the_same_result_as_a_plain_scan() {
             if random.below(3) > 0 {
                 body["sort"] = sort(random);
             }
-            let (found, scanned) = (search(&shard, &body), search(&shard, &with(&body, json!({"terminate_after": 1_000_000}))));
+            let found = search(&shard, &body);
+            let scanned = search(&shard, &with(&body, json!({"terminate_after": 1_000_000})));
             assert_eq!(found.top_docs.len(), scanned.top_docs.len(), "seed {seed}: {body}");
             for (found, scanned) in found.top_docs.iter().zip(&scanned.top_docs) {
                 let is_close = |a: Option<f32>, b: Option<f32>| a.zip(b).is_none_or(|(a, b)| (a - b).abs() < 1e-5);
@@ -189,7 +190,8 @@ fn pages_show_each_document_once() {
             let body = json!({"query": query(random), "sort": sort(random), "track_total_hits": true});
             let whole: Vec<i64> =
                 search(&shard, &with(&body, json!({"size": 1_000}))).top_docs.iter().map(|top_doc| top_doc.seq_no).collect();
-            let (mut paged, mut after) = (Vec::new(), None);
+            let mut paged = Vec::new();
+            let mut after = None;
             loop {
                 let page = match &after {
                     None => json!({"size": whole.len() / 4 + 1}),
@@ -270,7 +272,8 @@ fn sums_of_constant_scores_rank_as_in_a_plain_scan() {
             writer.delete_term(tantivy::Term::from_field_text(schema.id(), "2"));
         });
         let clause = |random: &mut Random| {
-            let (end, boost) = (*random.of(&[9, 300]), *random.of(&[1.0, 1.0, 2.0, 0.5]));
+            let end = *random.of(&[9, 300]);
+            let boost = *random.of(&[1.0, 1.0, 2.0, 0.5]);
             match random.below(5) {
                 0 => json!({"range": {"n": {"lt": random.below(100), "boost": boost}}}),
                 1 => json!({"bool": {"should": [{"term": {"tag": random.below(end)}}, {"term": {"tag": "3"}}], "boost": boost}}),

@@ -106,7 +106,9 @@ fn the_nearest_of_all_documents_are_those_of_a_plain_scan() {
     let hits = |body: &Value| search(&shard, body).top_docs.iter().map(|top| top.seq_no).collect::<Vec<_>>();
     for round in 0..48 {
         let center = [[0.0, 90.0], [180.0, -90.0]].get(round / 4).copied().unwrap_or_else(&mut point);
-        let (field, unit, kind) = (["always", "mostly"][round % 2], ["m", "km", "mm"][round % 3], ["arc", "plane"][round / 2 % 2]);
+        let field = ["always", "mostly"][round % 2];
+        let unit = ["m", "km", "mm"][round % 3];
+        let kind = ["arc", "plane"][round / 2 % 2];
         let body = json!({"size": 1 + round, "sort": [{"_geo_distance": {field: center, "unit": unit, "distance_type": kind}}]});
         assert_eq!(hits(&body), hits(&with(&body, json!({"terminate_after": 1_000_000}))), "{body}");
     }

@@ -131,10 +131,12 @@ impl ConstantClauses {
             return Ok(());
         }
         let mut clauses = self.filters.iter().map(|filter| filter.open(leaf, Order::Sliced)).collect::<Result<Vec<_>>>()?;
-        let (matches, seq_nos) = (segment.matches()?, leaf.view.numbers(leaf.segment, "_seq_no")?);
+        let matches = segment.matches()?;
+        let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
         let mut found = vec![[0; BLOCK / 64]; clauses.len()];
         for run in runs.unwrap_or(&whole) {
-            let (mut from, mut younger) = (run.start as usize, run.seq_no);
+            let mut from = run.start as usize;
+            let mut younger = run.seq_no;
             let mut needed = self.needed(best.score_wanted(younger), &clauses);
             while let Some(need) = needed.as_ref()
                 && !deadline.ends()
@@ -143,15 +145,18 @@ impl ConstantClauses {
                 if block == NO_BLOCK || from.max(block * BLOCK) >= run.end as usize {
                     break;
                 }
-                let (first, end) = (block * BLOCK, ((block + 1) * BLOCK).min(run.end as usize));
-                let (before, mut bits) = (first_bits(from.saturating_sub(first)), first_bits(end - first));
+                let first = block * BLOCK;
+                let end = ((block + 1) * BLOCK).min(run.end as usize);
+                let before = first_bits(from.saturating_sub(first));
+                let mut bits = first_bits(end - first);
                 bits.iter_mut().zip(before).for_each(|(bits, before)| *bits &= !before);
                 from = end;
                 if !need.narrow(block, &mut bits, &mut clauses, &mut found)? {
                     continue;
                 }
                 for at in set_bits(&matches.among(block, bits)?) {
-                    let (doc, score) = ((first + at) as DocId, self.score(|clause| found[clause][at / 64] >> (at % 64) & 1 == 1));
+                    let doc = (first + at) as DocId;
+                    let score = self.score(|clause| found[clause][at / 64] >> (at % 64) & 1 == 1);
                     if score > need.wanted {
                         best.offer_scored(seq_no_of(seq_nos.as_deref(), doc), (leaf.ord, doc, score));
                     }

@@ -68,7 +68,9 @@ pub(crate) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
     let query = &Unknown::of(shard, query)?;
     let documents: u32 = SegmentContext::all(shard).map(|leaf| leaf.segment.max_doc()).sum();
     let helper = if documents < shard.thresholds.parallel_documents_min { None } else { Searching::join() };
-    let (mut mine, mut theirs, mut before) = (Vec::new(), Vec::new(), 0);
+    let mut mine = Vec::new();
+    let mut theirs = Vec::new();
+    let mut before = 0;
     // This thread takes the first half of the documents. The split may fall inside a segment.
     let half = if helper.is_some() { documents / 2 } else { documents };
     for leaf in SegmentContext::all(shard) {

@@ -116,7 +116,8 @@ impl Sorting<'_, '_> {
         deadline: &Deadline,
         open: impl Fn(SegmentContext<'_>) -> Result<C>,
     ) -> Result<Vec<Candidate>> {
-        let (are_rare, mut found) = (filter::are_rare(segments, None, RARE)?, Vec::new());
+        let are_rare = filter::are_rare(segments, None, RARE)?;
+        let mut found = Vec::new();
         for segment in segments {
             let collector = open(segment.leaf)?;
             found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, deadline)?);
@@ -178,7 +179,8 @@ impl Sorting<'_, '_> {
             groups.extend(self.pending_blocks(segment, ord, Level::Group, firsts));
         }
         let mut queue = BinaryHeap::from(groups);
-        let (mut keys, mut visited) = (Box::new([0; BLOCK]), 0);
+        let mut keys = Box::new([0; BLOCK]);
+        let mut visited = 0;
         while let Some(Reverse(promise)) = queue.pop() {
             if promise.low > best.worst_key() || deadline.ends() {
                 break;
@@ -242,7 +244,9 @@ impl Sorting<'_, '_> {
         level: Level,
         blocks: impl Iterator<Item = u32>,
     ) -> impl Iterator<Item = Reverse<PendingBlock>> {
-        let (keys, after, length) = (self.blocks(segment), segment.first_key_after(), segment.blocks_of(level));
+        let keys = self.blocks(segment);
+        let after = segment.first_key_after();
+        let length = segment.blocks_of(level);
         blocks.filter_map(move |block| {
             let (low, high) = match level {
                 Level::Group => keys.as_ref()?.group_bounds(block as usize / length),
@@ -274,7 +278,8 @@ impl Sorting<'_, '_> {
             return self.offer_each(segment, block, &bits, best);
         }
         let Some(blocks) = self.blocks(segment) else { return Ok(()) };
-        let (after, worst) = (segment.first_key_after(), best.worst_key());
+        let after = segment.first_key_after();
+        let worst = best.worst_key();
         let mut bits = first_bits((segment.found.leaf.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
         let lacks_keys = blocks.keep_between(block, (after, worst), &mut bits);
         if !lacks_keys {

@@ -90,7 +90,8 @@ impl Folder {
         key: &str,
         work: impl FnOnce(PathBuf) -> Result<T> + Send + 'static,
     ) -> BoxFuture<'static, Result<T>> {
-        let (folder, key) = (self.clone(), key.to_owned());
+        let folder = self.clone();
+        let key = key.to_owned();
         self.call(bytes, move || work(folder.path(&key)?))
     }
 
@@ -387,7 +388,8 @@ mod tests {
     #[test]
     fn locations_and_keys_cannot_escape_the_allowed_folder() {
         let top = tempfile::tempdir().unwrap();
-        let (allowed, outside) = (top.path().join("repo"), top.path().join("repository"));
+        let allowed = top.path().join("repo");
+        let outside = top.path().join("repository");
         [&allowed, &outside].into_iter().for_each(|folder| fs::create_folders(folder).unwrap());
         symlink(&outside, allowed.join("link")).unwrap();
         symlink(outside.join("nothing"), allowed.join("dangling")).unwrap();
@@ -407,7 +409,8 @@ mod tests {
 
     /// Returns an empty folder, and the settings of a node that has it as `path.repo`.
     fn node_with_folder() -> (tempfile::TempDir, Settings) {
-        let (top, mut node) = (tempfile::tempdir().unwrap(), Settings::new());
+        let top = tempfile::tempdir().unwrap();
+        let mut node = Settings::new();
         node.set(REPOSITORY_PATHS.key, top.path().to_str().unwrap());
         (top, node)
     }

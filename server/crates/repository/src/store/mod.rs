@@ -101,7 +101,8 @@ pub(crate) trait Source: Send + Sync {
 
 /// Opens the store of a repository, if the settings of this node allow it.
 pub(crate) async fn open(metadata: &RepositoryMetadata, options: Options, node: &Arc<Settings>) -> Result<Box<dyn Store>> {
-    let (given, node) = (metadata.clone(), Arc::clone(node));
+    let given = metadata.clone();
+    let node = Arc::clone(node);
     let open = move || open_blocking(&given, options, &node);
     // Resolving the links in a location already touches its mount.
     match metadata.settings.text(if metadata.kind == "url" { "url" } else { "location" }) {

@@ -23,7 +23,8 @@ pub(super) fn open(text: &str, node: &Settings) -> Result<Box<dyn Store>> {
         return Err(Error::illegal_argument("the url must have no credentials, query or fragment"));
     }
     let outside = || {
-        let (paths, urls) = (REPOSITORY_PATHS.key, REPOSITORY_URLS.key);
+        let paths = REPOSITORY_PATHS.key;
+        let urls = REPOSITORY_URLS.key;
         Error::illegal_argument(format!("file url [{text}] doesn't match any of the locations specified by {paths} or {urls}"))
     };
     match root.scheme() {

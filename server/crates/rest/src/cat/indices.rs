@@ -82,8 +82,10 @@ pub(super) fn table_of(call: &Call, indices: &[IndexStats]) -> Result<Table> {
 }
 
 fn row(index: &IndexStats) -> Vec<Cell> {
-    let (total, primaries) = (stats::sum_of(&index.copies), stats::sum_of(index.copies.iter().filter(|copy| copy.primary)));
-    let (total, primaries) = (total.as_ref(), primaries.as_ref());
+    let total = stats::sum_of(&index.copies);
+    let primaries = stats::sum_of(index.copies.iter().filter(|copy| copy.primary));
+    let total = total.as_ref();
+    let primaries = primaries.as_ref();
     let count = |number: u32| Cell::Number(i64::from(number));
     let mut row = vec![
         index.health.as_str().into(),

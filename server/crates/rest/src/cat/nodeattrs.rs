@@ -30,7 +30,8 @@ async fn table(app: App, call: Call) -> Result<Response> {
     }
     let mut rows = Vec::new();
     for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
-        let (host, port) = (host_of(&node.transport_address), node.transport_address.rsplit_once(':').map(|(_, port)| port));
+        let host = host_of(&node.transport_address);
+        let port = node.transport_address.rsplit_once(':').map(|(_, port)| port);
         for (name, value) in &node.attributes {
             rows.push(vec![
                 node.name.as_str().into(),

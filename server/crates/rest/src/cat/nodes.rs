@@ -119,7 +119,8 @@ fn percent(part: u64, whole: u64) -> Cell {
 fn measured(stats: Option<&NodeStats>) -> Vec<Cell> {
     const COUNT: usize = 18;
     let Some(stats) = stats else { return std::iter::repeat_n(Cell::None, COUNT).collect() };
-    let (machine, disk) = (&stats.machine, &stats.disk);
+    let machine = &stats.machine;
+    let disk = &stats.disk;
     let disk_used = disk.total.saturating_sub(disk.available);
     let ram_used = machine.memory_total.saturating_sub(machine.memory_available);
     let [one, five, fifteen] = machine.load_average.map(|load| Cell::Text(format!("{load:.2}")));

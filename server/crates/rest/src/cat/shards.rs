@@ -126,7 +126,8 @@ fn row(index: &str, copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, na
 fn node_cell(copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, names: &HashMap<NodeId, String>) -> Cell {
     match (&copy.relocating_to, &copy.node_name) {
         (Some(to), Some(from)) => {
-            let (host, name) = (hosts.get(to).map_or("", String::as_str), names.get(to).map_or("", String::as_str));
+            let host = hosts.get(to).map_or("", String::as_str);
+            let name = names.get(to).map_or("", String::as_str);
             Cell::Text(format!("{from} -> {host} {to} {name}"))
         }
         (_, name) => name.as_deref().into(),

@@ -277,7 +277,8 @@ impl Units {
                 (bytes >> shift).to_string()
             }
             Cell::Time(time) => {
-                let (nanos, seconds) = (time.as_nanos(), time.as_secs());
+                let nanos = time.as_nanos();
+                let seconds = time.as_secs();
                 match self.time.as_deref() {
                     Some("nanos") => nanos.to_string(),
                     Some("micros") => (nanos / 1_000).to_string(),

@@ -33,11 +33,13 @@ async fn table(app: App, call: Call) -> Result<Response> {
     let number = |number: Option<i64>| number.map_or(Cell::None, |number| Cell::Text(number.to_string()));
     let mut rows = Vec::new();
     for (name, template) in named(&known.legacy, call.value("name")) {
-        let (order, version) = (Some(i64::from(template.order)), template.version.map(i64::from));
+        let order = Some(i64::from(template.order));
+        let version = template.version.map(i64::from);
         rows.push(vec![name.as_str().into(), list(&template.index_patterns), number(order), number(version), "".into()]);
     }
     for (name, template) in named(&known.composable, call.value("name")) {
-        let (priority, version) = (Some(template.priority_or_zero()), template.version);
+        let priority = Some(template.priority_or_zero());
+        let version = template.version;
         let components = list(template.components());
         rows.push(vec![name.as_str().into(), list(&template.index_patterns), number(priority), number(version), components]);
     }

@@ -25,7 +25,8 @@ const PORTS: [Port; 2] = [Port::Http, Port::Transport];
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     const FILTER: &[&[&str]] = &[&["cert_type", "timeout"]];
-    let (info, reloading) = (Action("security:api/ssl/certs/info"), Action("security:api/ssl/certs/reload"));
+    let info = Action("security:api/ssl/certs/info");
+    let reloading = Action("security:api/ssl/certs/reload");
     let own = vec![
         Route::new(&[Method::GET], "/_plugins/_security/api/certificates", info, FILTER, list),
         Route::new(&[Method::GET], "/_plugins/_security/api/certificates/{node}", info, FILTER, list),
@@ -68,7 +69,8 @@ async fn own_list(app: App, call: Call) -> Result<Response> {
     }
     let own = certificates::local(&app.services.cluster);
     let short = |one: &Description| {
-        let (from, until) = (iso_time(one.not_before_millis), iso_time(one.not_after_millis));
+        let from = iso_time(one.not_before_millis);
+        let until = iso_time(one.not_after_millis);
         json!({"issuer_dn": one.issuer_dn, "subject_dn": one.subject_dn, "san": names_of(one), "not_before": from, "not_after": until})
     };
     let [http, transport] = PORTS.map(|port| of(&own, port).iter().map(short).collect::<Vec<_>>());
@@ -175,7 +177,8 @@ pub(crate) async fn metrics(app: &App, call: &Call) -> String {
     let state = app.services.cluster.state();
     let ids: Vec<NodeId> = state.nodes.keys().cloned().collect();
     let outcomes = certificates::list(&app.services, &call.context, &ids).await.unwrap_or_default();
-    let (mut expiry, mut plain) = (Vec::new(), Vec::new());
+    let mut expiry = Vec::new();
+    let mut plain = Vec::new();
     for (node, found) in state.nodes.values().zip(&outcomes).filter_map(|(node, outcome)| Some((node, outcome.as_ref().ok()?))) {
         for (port, own) in PORTS.into_iter().filter_map(|port| Some((port.as_str(), of(found, port).first()?))) {
             expiry.push((labels(&[("node", &node.name), ("port", port)]), own.not_after_millis / 1_000));

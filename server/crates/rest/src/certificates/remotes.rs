@@ -49,14 +49,16 @@ async fn get(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refusal(&app, &call, "GET")? {
         return Ok(refusal);
     }
-    let (state, id) = (app.services.cluster.state(), call.value("id"));
+    let state = app.services.cluster.state();
+    let id = call.value("id");
     let wanted = if id.is_empty() { None } else { trusted::find(&state, id)? };
     if wanted.is_none() && !id.is_empty() {
         return not_found(id);
     }
     let mut shown = Map::new();
     for (uuid, cluster) in trusted_clusters(&state).iter().filter(|(uuid, _)| wanted.as_ref().is_none_or(|wanted| wanted == *uuid)) {
-        let (certificates, fingerprints) = (&cluster.certificates, trusted::fingerprints(&cluster.certificates));
+        let certificates = &cluster.certificates;
+        let fingerprints = trusted::fingerprints(&cluster.certificates);
         let entry = json!({
             "name": cluster.name,
             "roles": cluster.roles,
@@ -73,7 +75,8 @@ async fn put(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refusal(&app, &call, "PUT")? {
         return Ok(refusal);
     }
-    let (id, change) = (call.value("id"), body(call.required_json()?)?);
+    let id = call.value("id");
+    let change = body(call.required_json()?)?;
     match trusted::put(&app.services, &call.context, id, change).await? {
         true => status_message(201, "CREATED", &format!("'{id}' created.")),
         false => status_message(200, "OK", &format!("'{id}' updated.")),

@@ -173,7 +173,8 @@ async fn reroute(app: App, call: Call) -> Result<Response> {
     let mut body = json!({"acknowledged": true, "state": state});
     if explain {
         let one = |explanation: &RerouteExplanation| {
-            let (command, parameters) = (explanation.command, &explanation.parameters);
+            let command = explanation.command;
+            let parameters = &explanation.parameters;
             json!({"command": command, "parameters": parameters, "decisions": decisions_json(&explanation.decisions)})
         };
         body["explanations"] = done.explanations.iter().map(one).collect();

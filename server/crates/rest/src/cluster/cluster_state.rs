@@ -273,7 +273,8 @@ fn shards_json(state: &ClusterState, index: &IndexMetadata) -> Map<String, Value
 
 /// Renders the routing entry of one copy. `copies` holds all copies of the shard, to find a relocation's source or target.
 pub(crate) fn copy_json(copy: &ShardRouting, copies: &[ShardRouting], index: &str, shard: usize) -> Value {
-    let (target, source) = (copy.target_in(copies), copy.source_in(copies));
+    let target = copy.target_in(copies);
+    let source = copy.source_in(copies);
     let mut body = json!({
         "state": if target.is_some() { "RELOCATING" } else { copy.state.as_str() },
         "primary": copy.primary || source.is_some_and(|source| source.primary), "searchOnly": false, "node": copy.node,
@@ -283,7 +284,9 @@ pub(crate) fn copy_json(copy: &ShardRouting, copies: &[ShardRouting], index: &st
         let kind = if copy.relocates.is_some() || !copy.primary { "PEER" } else { "EXISTING_STORE" };
         body["recovery_source"] = json!({"type": kind});
     }
-    if copy.node.is_some() && let Some(id) = &copy.allocation_id {
+    if copy.node.is_some()
+        && let Some(id) = &copy.allocation_id
+    {
         body["allocation_id"] = json!({"id": id});
         if let Some(relocation) = target.map_or(copy.relocates.as_ref(), |target| target.allocation_id.as_ref()) {
             body["allocation_id"]["relocation_id"] = json!(relocation);

@@ -48,8 +48,10 @@ struct OwnRemoteJson {
 
 impl RemoteJson {
     fn of_cluster(cluster: &RemoteInfo) -> Self {
-        let (contact, settings) = (&cluster.contact, &cluster.settings);
-        let (made, most) = (u32::from(contact.is_connected), settings.connections_max);
+        let contact = &cluster.contact;
+        let settings = &cluster.settings;
+        let made = u32::from(contact.is_connected);
+        let most = settings.connections_max;
         let addresses = match settings.mode {
             RemoteMode::Sniff => {
                 AddressesJson::Sniff { seeds: settings.addresses.clone(), num_nodes_connected: made, max_connections_per_cluster: most }

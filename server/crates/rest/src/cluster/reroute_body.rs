@@ -11,10 +11,14 @@ const EXPLAIN: &str = "cluster/allocation/explain";
 
 /// Parses an allocation explain body, which selects the shard copy to explain. `{}` selects none.
 pub(crate) fn meant(body: &[u8]) -> Result<Option<CopySelector>> {
-    let (mut index, mut shard, mut primary, mut current_node) = (None, None, None, None);
+    let mut index = None;
+    let mut shard = None;
+    let mut primary = None;
+    let mut current_node = None;
     let tree = parse_tree(body)?;
     for field in ObjectField::all(EXPLAIN, &tree)? {
-        let (node, wrong) = (field.node, || field.wrong_kind());
+        let node = field.node;
+        let wrong = || field.wrong_kind();
         match field.key {
             "index" => index = Some(text(node).ok_or_else(wrong)?),
             "shard" => shard = Some(number(node).ok_or_else(wrong)?),

@@ -17,7 +17,8 @@ const SEARCH_SHARDS: &[&[&str]] = &[INDICES, &["routing", "preference", "local"]
 
 /// The routes of this family.
 pub(crate) fn routes() -> Vec<Route> {
-    let (action, methods): (_, &[Method]) = (Action("indices:admin/shards/search_shards"), &[Method::GET, Method::POST]);
+    let action = Action("indices:admin/shards/search_shards");
+    let methods: &[Method] = &[Method::GET, Method::POST];
     vec![
         Route::new(methods, "/_search_shards", action, SEARCH_SHARDS, search_shards),
         Route::new(methods, "/{index}/_search_shards", action, SEARCH_SHARDS, search_shards),

@@ -13,8 +13,11 @@ const WEIGHTS: &str = "/_cluster/routing/awareness/{attribute}/weights";
 const PARAMETERS: &[&[&str]] = &[CLUSTER_MANAGER];
 
 pub(super) fn routes() -> Vec<Route> {
-    let (get, put, delete): (&[Method], &[Method], &[Method]) = (&[Method::GET], &[Method::PUT], &[Method::DELETE]);
-    let (status, zone) = ("/_cluster/decommission/awareness/{attribute}/_status", "/_cluster/decommission/awareness/{attribute}/{value}");
+    let get: &[Method] = &[Method::GET];
+    let put: &[Method] = &[Method::PUT];
+    let delete: &[Method] = &[Method::DELETE];
+    let status = "/_cluster/decommission/awareness/{attribute}/_status";
+    let zone = "/_cluster/decommission/awareness/{attribute}/{value}";
     let delete_weights = Action("cluster:admin/routing/awareness/weights/delete");
     vec![
         Route::new(get, WEIGHTS, Action("cluster:admin/routing/awareness/weights/get"), &[CLUSTER_MANAGER, &["local"]], weights),

@@ -36,7 +36,8 @@ async fn put(app: App, call: Call) -> Result<Response> {
         return Err(Error::illegal_argument(format!("a saved object may have at most {OBJECT_BYTES_MAX} bytes")));
     }
     let if_exists = if call.params.bool("create", false)? { IfExists::Refuse } else { IfExists::Replace };
-    let (name, content) = (call.value("name"), call.required_json()?);
+    let name = call.value("name");
+    let content = call.required_json()?;
     let is_new = saved_objects::put(&app.services, &call.context, call.value("kind"), name, content, if_exists).await?;
     let (status, result) = if is_new { (201, "created") } else { (200, "updated") };
     Response::json(status, &json!({"name": name, "result": result}))

@@ -29,7 +29,8 @@ const GET: &[&[&str]] =
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (one, many) = (Action("indices:data/read/get"), Action("indices:data/read/mget"));
+    let one = Action("indices:data/read/get");
+    let many = Action("indices:data/read/mget");
     vec![
         Route::new(READ, "/{index}/_doc/{id}", one, GET, document),
         Route::new(READ, "/{index}/_source/{id}", one, SOURCE_ALONE, source),
@@ -110,7 +111,8 @@ async fn source(app: App, call: Call) -> Result<Response> {
     if call.params.get("_source") == Some("false") {
         return Err(Error::invalid_request("fetching source can not be disabled"));
     }
-    let (index, id) = (call.value("index").to_owned(), call.value("id").to_owned());
+    let index = call.value("index").to_owned();
+    let id = call.value("id").to_owned();
     let request = request(&call, &id)?;
     let got = get::execute(&app.services, &call.context, request).await?;
     match got.found.as_ref().map(|found| found.source.as_ref()) {

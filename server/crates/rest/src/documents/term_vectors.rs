@@ -21,7 +21,8 @@ const GET: &[&str] = &["routing", "realtime", "preference", "version", "version_
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (one, many) = (Action("indices:data/read/tv"), Action("indices:data/read/mtv"));
+    let one = Action("indices:data/read/tv");
+    let many = Action("indices:data/read/mtv");
     vec![
         Route::new(METHODS, "/{index}/_termvectors", one, &[SHOWN, GET], single),
         Route::new(METHODS, "/{index}/_termvectors/{id}", one, &[SHOWN, GET], single),
@@ -122,7 +123,8 @@ fn read_parameters(request: &mut TermVectorsRequest, call: &Call) -> Result<()> 
 fn read_many(call: &Call) -> Result<Vec<TermVectorsRequest>> {
     let mut template = of_path(call);
     read_parameters(&mut template, call)?;
-    let (mut ids, mut requests) = (call.params.list("ids"), Vec::new());
+    let mut ids = call.params.list("ids");
+    let mut requests = Vec::new();
     for (key, value) in object(&call.json()?.unwrap_or_else(|| json!({})))? {
         match (key.as_str(), value) {
             ("docs", Value::Array(docs)) => {

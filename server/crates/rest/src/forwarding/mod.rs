@@ -75,7 +75,8 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     if contexts::frees(call.context.action.0) {
         return contexts::free(handler, app, &origin, call).await;
     }
-    let (context, refreshed) = (call.context.clone(), purpose::Refreshed::of(&call));
+    let context = call.context.clone();
+    let refreshed = purpose::Refreshed::of(&call);
     let purpose = purpose::of(&app, &origin, &call);
     let request = purpose.as_ref().map(|purpose| (purpose, origin.request(&call)));
     if let Some((purpose, request)) = &request
@@ -92,7 +93,9 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
         }
         _ => local.await?,
     };
-    if response.status() < 300 && let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response))) {
+    if response.status() < 300
+        && let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response)))
+    {
         forwarding::show_on_standby(&app.services, &context, &purpose).await;
     }
     Ok(response)

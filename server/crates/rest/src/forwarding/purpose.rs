@@ -100,7 +100,8 @@ pub(super) fn is_forwarded(action: &str) -> bool {
 
 /// Returns what a request is about; `None` if it runs here in any case.
 pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
-    let (action, ids) = (call.context.action.0, contexts::used_ids(call));
+    let action = call.context.action.0;
+    let ids = contexts::used_ids(call);
     if !ids.is_empty() {
         let state = app.services.cluster.state();
         return ids.iter().all(|id| is_foreign(&state, id)).then_some(Purpose { kind: Kind::Context, indices: None });
@@ -156,7 +157,8 @@ pub(super) fn refuse_change_of_branch(state: &ClusterState, call: &Call) -> Resu
 
 /// Returns the indices that a request names, and of a change also the aliases, definitions and patterns.
 fn all_names(call: &Call) -> Vec<String> {
-    let (action, mut names) = (call.context.action.0, named_indices(call));
+    let action = call.context.action.0;
+    let mut names = named_indices(call);
     if DEFINITIONS.contains(&action) || kind_on_indices(action) == Some(Kind::Change) {
         names.extend(["name", "id", "new_index"].into_iter().flat_map(|key| split_list(call.value(key))));
         let body = call.json().ok().flatten().unwrap_or_default();

@@ -291,7 +291,8 @@ mod tests {
     }
 
     async fn read_with(pairs: &[(&'static str, &'static str)], body: impl Into<Bytes>, query: &str) -> Result<Read> {
-        let (headers, mut permit) = (headers(pairs), permit("1gb"));
+        let headers = headers(pairs);
+        let mut permit = permit("1gb");
         let raw = receive(&headers, Full::new(body.into()), 1000, &mut permit).await?;
         read(&headers, raw, &Params::parse(query).unwrap(), 1000, &mut permit).await
     }

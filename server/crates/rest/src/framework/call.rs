@@ -111,7 +111,8 @@ impl Call {
         };
         let mut context = Context { opaque_id: text("x-opaque-id"), ..Context::with_timeout(subject, at.action, timeout) };
         context.followers = follower_waits(at, &params)?;
-        let (mut values, accept) = (values(at.path, uri.path())?, text("accept"));
+        let mut values = values(at.path, uri.path())?;
+        let accept = text("accept");
         if tenants::applies_to(at.action) && !WITH_ITEMS.iter().any(|action| at.action.0.starts_with(action)) {
             tenants::redirect(&at.app.services, &context, values.get_mut("index"))?;
         }
@@ -125,7 +126,8 @@ impl Call {
         if reads || (given.is_some() && takes("cluster_manager_timeout") && !takes("local")) {
             at.app.services.cluster.wait_for_manager(given.unwrap_or(CLUSTER_MANAGER_WAIT).min(TIMEOUT_MAX)).await?;
         }
-        let (bytes_max, mut permit) = (at.app.content_bytes_max, at.app.services.enter(at.action));
+        let bytes_max = at.app.content_bytes_max;
+        let mut permit = at.app.services.enter(at.action);
         let raw = body::receive(&head.headers, body, bytes_max, &mut permit).await?;
         let body = match body::read(&head.headers, raw, &params, bytes_max, &mut permit).await? {
             Read::Body(body) if body.starts_with(BYTE_ORDER_MARK) => body.slice(BYTE_ORDER_MARK.len()..),

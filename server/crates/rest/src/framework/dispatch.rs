@@ -93,7 +93,9 @@ impl Dispatcher {
     {
         let (head, body) = request.into_parts();
         let mut body = Shared::new(body);
-        let (method, uri, version) = (head.method.clone(), head.uri.clone(), head.version);
+        let method = head.method.clone();
+        let uri = head.uri.clone();
+        let version = head.version;
         let mut view = View::of_headers(&method, &head.headers);
         let mut is_stranger = self.secured.is_some();
         let mut verdict = self.cors.judge(&head, &self.hosts);
@@ -137,7 +139,8 @@ impl Dispatcher {
         let Ok(routed) = routed(&head.uri) else {
             return Ok(Response::refusal(400, "invalid uri has been requested".into(), false));
         };
-        let (mut user, mut connection) = (None, None);
+        let mut user = None;
+        let mut connection = None;
         if let Some(services) = &self.secured {
             let door = Door { head: &head, params: &params, path: routed.as_ref().unwrap_or(&head.uri).path() };
             connection = door.connection();

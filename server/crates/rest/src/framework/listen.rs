@@ -62,8 +62,11 @@ pub fn serve(
                 () = stopping.cancelled() => return,
                 accepted = async { (listener.next_connection().await, connections.admit().await) } => accepted,
             };
-            let (door, stopping, tls) = (door.clone(), stopping.clone(), tls.clone());
-            let (requests, drain) = (spawner.clone(), Arc::clone(&drain));
+            let door = door.clone();
+            let stopping = stopping.clone();
+            let tls = tls.clone();
+            let requests = spawner.clone();
+            let drain = Arc::clone(&drain);
             let counted = Counted::new(&counts);
             spawner.spawn_graceful("rest connection", async move {
                 let served = async {
@@ -118,8 +121,10 @@ async fn serve_connection(
         if let Some(certificate) = &certificate {
             request.extensions_mut().insert(certificate.clone());
         }
-        let (door, activity) = (door.clone(), activity.clone());
-        let (serving, request) = (usage.request(), request.map(|body| Awaited::new(body, usage.clone())));
+        let door = door.clone();
+        let activity = activity.clone();
+        let serving = usage.request();
+        let request = request.map(|body| Awaited::new(body, usage.clone()));
         let in_flight = (!request.uri().path().starts_with("/_health/")).then(|| drain.begin_request());
         async move {
             let running = Running::start(activity);

@@ -23,7 +23,8 @@ impl Params {
         let mut params = Self::default();
         for pair in query.split(['&', ';']).filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let (name, value) = (decode(name, true)?, decode(value, true)?);
+            let name = decode(name, true)?;
+            let value = decode(value, true)?;
             params.values.retain(|(known, _)| *known != name);
             params.values.push((name, value));
         }
@@ -114,7 +115,8 @@ impl Params {
 pub(crate) fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
     let mut close: Vec<(usize, usize, &str)> = Vec::new();
     for candidate in known {
-        let (distance, length) = (edit_distance(name, candidate), name.chars().count().max(candidate.chars().count()));
+        let distance = edit_distance(name, candidate);
+        let length = name.chars().count().max(candidate.chars().count());
         if distance * 2 < length && !close.iter().any(|(_, _, other)| *other == candidate) {
             close.push((distance, length, candidate));
         }

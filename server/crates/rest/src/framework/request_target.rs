@@ -144,7 +144,8 @@ mod tests {
     async fn assert_arrives(sent: &str, expected: &str) {
         for piece in 1..=sent.len() {
             let (mut client, mut server) = tokio::io::duplex(piece);
-            let (mut repair, mut room) = (TargetRepair::default(), [0; 1024]);
+            let mut repair = TargetRepair::default();
+            let mut room = [0; 1024];
             let mut buffer = ReadBuf::new(&mut room);
             let read = async {
                 let mut before = usize::MAX;

@@ -204,7 +204,8 @@ fn wrong_method(uri: &Uri, method: &Method, allowed: &[&str]) -> Response {
     let response = match *method {
         Method::OPTIONS => Response::text(""),
         _ => {
-            let (uri, names) = (uri.path_and_query().map_or("/", |uri| uri.as_str()), allowed.join(", "));
+            let uri = uri.path_and_query().map_or("/", |uri| uri.as_str());
+            let names = allowed.join(", ");
             Response::refusal(405, format!("Incorrect HTTP method for uri [{uri}] and method [{method}], allowed: [{names}]"), true)
         }
     };

@@ -18,7 +18,8 @@ pub(crate) const WITH_HIDDEN: IndicesOptions = IndicesOptions { expand_hidden: t
 
 /// The routes of this family.
 pub(crate) fn routes() -> Vec<Route> {
-    let (get_action, change) = (Action("indices:admin/aliases/get"), Action("indices:admin/aliases"));
+    let get_action = Action("indices:admin/aliases/get");
+    let change = Action("indices:admin/aliases");
     let read: &[Method] = &[Method::GET, Method::HEAD];
     let mut routes = vec![
         Route::new(&[Method::POST], "/_aliases", change, &[CLUSTER_MANAGER], update),
@@ -81,7 +82,8 @@ async fn put(app: App, call: Call) -> Result<Response> {
 }
 
 async fn delete(app: App, call: Call) -> Result<Response> {
-    let (indices, aliases) = (split_list(call.value("index")), split_list(call.value("name")));
+    let indices = split_list(call.value("index"));
+    let aliases = split_list(call.value("name"));
     let action = AliasAction::Remove { indices, aliases, must_exist: Some(true) };
     Response::acknowledged(aliases::update(&app.services, &call.context, &[action]).await?.acknowledged)
 }

@@ -18,7 +18,8 @@ const CHANGE: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "prese
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (read, change) = (Action("indices:monitor/settings/get"), Action("indices:admin/settings/update"));
+    let read = Action("indices:monitor/settings/get");
+    let change = Action("indices:admin/settings/update");
     let mut routes = Vec::new();
     for path in ["/_settings", "/{index}/_settings"] {
         routes.push(Route::new(&[Method::PUT], path, change, CHANGE, update));

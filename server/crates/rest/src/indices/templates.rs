@@ -62,13 +62,15 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn put_composable(app: App, call: Call) -> Result<Response> {
-    let (body, create) = (call.required_body()?, call.params.bool("create", false)?);
+    let body = call.required_body()?;
+    let create = call.params.bool("create", false)?;
     let put = templates::put_composable(&app.services, &call.context, call.value("name"), &body, create).await?;
     Response::acknowledged(put.acknowledged)
 }
 
 async fn put_component(app: App, call: Call) -> Result<Response> {
-    let (body, create) = (call.required_body()?, call.params.bool("create", false)?);
+    let body = call.required_body()?;
+    let create = call.params.bool("create", false)?;
     let put = templates::put_component(&app.services, &call.context, call.value("name"), &body, create).await?;
     Response::acknowledged(put.acknowledged)
 }
@@ -107,7 +109,8 @@ fn list(key: &str, kind: &str, call: &Call, found: Vec<Value>) -> Result<Respons
 }
 
 async fn get_legacy(app: App, call: Call) -> Result<Response> {
-    let (known, flat) = (templates::get(&app.services.cluster), call.params.bool("flat_settings", false)?);
+    let known = templates::get(&app.services.cluster);
+    let flat = call.params.bool("flat_settings", false)?;
     let names = split_list(call.value("name"));
     let mut found = Map::new();
     for wanted in if names.is_empty() { vec![String::new()] } else { names.clone() } {

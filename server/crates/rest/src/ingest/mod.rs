@@ -15,7 +15,8 @@ use tandem_ingest::simulate::{ProcessorResult, Simulated, Status};
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (one, read) = ("/_ingest/pipeline/{id}", Action("cluster:admin/ingest/pipeline/get"));
+    let one = "/_ingest/pipeline/{id}";
+    let read = Action("cluster:admin/ingest/pipeline/get");
     let trial = Action("cluster:admin/ingest/pipeline/simulate");
     vec![
         Route::new(&[Method::GET], "/_ingest/pipeline", read, &[CLUSTER_MANAGER], get),

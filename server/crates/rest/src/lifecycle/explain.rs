@@ -29,8 +29,10 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn explain(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
-    let (listing, filter) = (Listing::of(&call)?, Filter::of(&call)?);
-    let (lists_all, shows_policy) = (call.value("index").is_empty(), call.params.bool("show_policy", false)?);
+    let listing = Listing::of(&call)?;
+    let filter = Filter::of(&call)?;
+    let lists_all = call.value("index").is_empty();
+    let shows_policy = call.params.bool("show_policy", false)?;
     let names = call.indices(IndicesOptions { expand_hidden: lists_all, ..LENIENT })?;
     let mut found = managed::explain(&app.services, &call.context, &names)?;
     found.retain(|entry| listing.matches(&entry.index.name) && (entry.managed.is_some() || !lists_all) && filter.holds(entry));

@@ -27,7 +27,9 @@ fn parse_query(query: &str) -> Result<Vec<Vec<Term>>> {
     if query.replace("\\:", "").contains([':', '(']) {
         return Err(Error::illegal_argument("[queryString] supports only names with wildcards, and the operators +, -, AND, OR and NOT"));
     }
-    let (mut alternatives, mut terms, mut is_negated) = (Vec::new(), Vec::new(), false);
+    let mut alternatives = Vec::new();
+    let mut terms = Vec::new();
+    let mut is_negated = false;
     for word in query.split_whitespace() {
         match word {
             "AND" | "&&" => {}

@@ -19,7 +19,9 @@ pub(super) const INDEX: &[&str] = &["index"];
 
 /// Returns the call with the parameter `index` in the place of a missing `{index}`. The actions check their indices themselves.
 pub(super) fn with_index(mut call: Call) -> Call {
-    if let Some(index) = call.params.owned("index") && call.value("index").is_empty() {
+    if let Some(index) = call.params.owned("index")
+        && call.value("index").is_empty()
+    {
         call.values.insert("index", index);
     }
     call

@@ -79,7 +79,8 @@ async fn list(app: App, call: Call) -> Result<Response> {
         access::require_cluster(&app.services.access, &call.context, &[GET.0])?;
         return get(app, call).await;
     }
-    let (listing, state) = (Listing::of(&call)?, app.services.cluster.state());
+    let listing = Listing::of(&call)?;
+    let state = app.services.cluster.state();
     let found: Vec<_> = state.lifecycle.policies.values().filter(|policy| listing.matches(&policy.id)).cloned().collect();
     let total = found.len();
     let entry =

@@ -10,7 +10,8 @@ use tandem_following::CcrServices;
 /// Renders the series. Only a cluster that writes an archive has samples of more than its state.
 #[tandem_common::boxed]
 pub(crate) async fn render(services: &CcrServices, context: &Context) -> String {
-    let (status, mut text) = (status::get(services, context).await, String::new());
+    let status = status::get(services, context).await;
+    let mut text = String::new();
     let phases = Phase::ALL.iter().map(|&phase| (labels(&[("state", phase.as_str())]), u8::from(phase == status.phase)));
     write_series(&mut text, "tandem_archive_state", "gauge", "1 for the state that the archive is in.", phases);
     let problems = status::problems(&status, &services.cluster.state().cluster_name, clock::wall_millis());
@@ -19,8 +20,10 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
     let started = status.config.iter().filter(|config| config.is_on).map(|config| (labels(&[("repository", &config.repository)]), 1));
     write_series(&mut text, "tandem_archive_repository", "gauge", "1 for the repository of an archive that is started.", started);
     let config = if matches!(status.phase, Phase::Stopped | Phase::Standby) { None } else { status.config };
-    let (progress, check) = (status.progress, status.last_check);
-    let (age, seconds) = (|millis: i64| clock::wall_since(millis).as_secs_f64(), |time: Duration| time.as_secs_f64());
+    let progress = status.progress;
+    let check = status.last_check;
+    let age = |millis: i64| clock::wall_since(millis).as_secs_f64();
+    let seconds = |time: Duration| time.as_secs_f64();
     let unchecked_since = check.as_ref().map(|check| check.at_millis).or(progress.began_millis);
     for (name, help, value) in [
         (

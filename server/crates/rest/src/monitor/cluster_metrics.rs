@@ -64,7 +64,9 @@ const OF_BREAKER: [BreakerSeries; 3] = [
 pub(crate) async fn render(services: &Services, context: &Context) -> Result<String> {
     let state = services.cluster.state();
     let (responses, indices) = tokio::join!(node_stats::with_shards(services, context, ""), node_stats::all_indices(services, context));
-    let (responses, indices, mut text) = (responses?, indices?, String::new());
+    let responses = responses?;
+    let indices = indices?;
+    let mut text = String::new();
     cluster(&mut text, &state);
     let has_manager = [(String::new(), u8::from(services.cluster.manager_known()))];
     write_series(&mut text, "tandem_cluster_has_manager", "gauge", "Whether the scraped node knows a cluster manager.", has_manager);
@@ -74,7 +76,8 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
         0 | 1 => name.to_owned(),
         _ => format!("{name}/{id}"),
     };
-    let (mut up, mut samples) = (Vec::new(), Vec::new());
+    let mut up = Vec::new();
+    let mut samples = Vec::new();
     for (node, stats) in responses {
         let name = name_of(&node.name, node.id.as_str());
         up.push((labels(&[("node", &name)]), u8::from(stats.is_ok())));
@@ -92,7 +95,8 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
 }
 
 fn cluster(text: &mut String, state: &ClusterState) {
-    let (mut worst, mut copies) = (Health::Green, CopyCounts::default());
+    let mut worst = Health::Green;
+    let mut copies = CopyCounts::default();
     for index in state.indices.values() {
         let (health, counts) = health::of_index(state, index);
         worst = worst.min(health);
@@ -140,7 +144,10 @@ fn nodes(text: &mut String, samples: &[NodeSample]) {
 
 fn snapshots(text: &mut String, repositories: &[(&str, Option<Vec<Summary>>)]) {
     const STATES: [SnapshotState; 4] = [SnapshotState::InProgress, SnapshotState::Success, SnapshotState::Partial, SnapshotState::Failed];
-    let (mut readable, mut counts, mut successes, mut failures) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut readable = Vec::new();
+    let mut counts = Vec::new();
+    let mut successes = Vec::new();
+    let mut failures = Vec::new();
     for &(repository, ref listing) in repositories {
         let own = labels(&[("repository", repository)]);
         readable.push((own.clone(), u8::from(listing.is_some())));

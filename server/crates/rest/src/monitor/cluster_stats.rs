@@ -45,7 +45,8 @@ async fn cluster_stats(app: App, call: Call) -> Result<Json<ClusterStatsJson>> {
     let responses = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let health = health::execute(&app.services, &call.context, HealthRequest::default()).await?;
-    let (cluster, state) = (nodes::main(&app.services.cluster), app.services.cluster.state());
+    let cluster = nodes::main(&app.services.cluster);
+    let state = app.services.cluster.state();
     let parts = stats::asked_among(&PARTS.map(str::to_owned), &call, "/_cluster/stats", "metric")?;
     Json::ok(&ClusterStatsJson {
         _nodes: header_json(&responses),
@@ -60,7 +61,8 @@ async fn cluster_stats(app: App, call: Call) -> Result<Json<ClusterStatsJson>> {
 
 /// The metrics and the index metrics that a request asks for.
 fn wanted(call: &Call) -> Result<(Vec<&'static str>, Vec<&'static str>)> {
-    let (metric, index_metric) = (call.value("metric"), call.value("index_metric"));
+    let metric = call.value("metric");
+    let index_metric = call.value("index_metric");
     let path = format!("/_cluster/stats/{metric}/{index_metric}/nodes/{}", call.value("node")).replace("//", "/");
     let metrics = stats::chosen(&METRICS, &split_list(metric), &path, "metric")?;
     if !index_metric.is_empty() && !metrics.contains(&"indices") {
@@ -149,7 +151,8 @@ impl ShardTotalsJson {
         let copies: Vec<f64> = held.iter().map(|copies| copies.len() as f64).collect();
         let primaries: Vec<f64> = held.iter().map(|copies| copies.iter().filter(|copy| copy.primary).count() as f64).collect();
         let each: Vec<f64> = copies.iter().zip(&primaries).map(|(all, primary)| replication(*all, *primary)).collect();
-        let (all, primary) = (copies.iter().sum::<f64>(), primaries.iter().sum::<f64>());
+        let all = copies.iter().sum::<f64>();
+        let primary = primaries.iter().sum::<f64>();
         let index =
             ShardsPerIndexJson { shards: spread(&copies).whole(), primaries: spread(&primaries).whole(), replication: spread(&each) };
         Self { total: Some(all as i64), primaries: Some(primary as i64), replication: Some(replication(all, primary)), index: Some(index) }
@@ -165,7 +168,8 @@ struct SpreadJson<T> {
 }
 
 fn spread(values: &[f64]) -> SpreadJson<f64> {
-    let (min, max) = (values.iter().copied().fold(f64::INFINITY, f64::min), values.iter().copied().fold(0.0, f64::max));
+    let min = values.iter().copied().fold(f64::INFINITY, f64::min);
+    let max = values.iter().copied().fold(0.0, f64::max);
     SpreadJson { min, max, avg: values.iter().sum::<f64>() / values.len() as f64 }
 }
 

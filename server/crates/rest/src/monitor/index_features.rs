@@ -50,7 +50,8 @@ pub(super) fn mappings_json(state: &ClusterState) -> MappingsUsageJson {
 pub(super) fn analysis_json(state: &ClusterState) -> Named<Vec<FeatureUsageJson>> {
     let mut kinds = ["char_filter", "tokenizer", "filter", "analyzer"].map(|kind| (kind, Usage::default(), Usage::default()));
     for index in state.indices.values() {
-        let (settings, mapping) = (index.settings.to_nested_json(), index.mapping.to_json());
+        let settings = index.settings.to_nested_json();
+        let mapping = index.mapping.to_json();
         let analysis = &settings["index"]["analysis"];
         for (kind, types, built_in) in &mut kinds {
             let defined = &analysis[*kind];

@@ -134,7 +134,9 @@ fn path_of(call: &Call) -> String {
 
 async fn node_stats(app: App, call: Call) -> Result<Json<NodesJson<NodeStatsJson>>> {
     let wanted = wanted(&call)?;
-    let (services, context, filter) = (&app.services, &call.context, call.value("node"));
+    let services = &app.services;
+    let context = &call.context;
+    let filter = call.value("node");
     let needs_shards = wanted.metrics.iter().any(|metric| ["indices", "caches", "breaker"].contains(metric));
     let (responses, mut indices) = if needs_shards {
         (node_stats::with_shards(services, context, filter).await?, node_stats::all_indices(services, context).await?)

@@ -69,7 +69,8 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn info(app: App, call: Call) -> Result<Json<NodesJson<NodeInfoJson>>> {
     // A single segment is either a metric (`/_nodes/http`) or a node filter (`/_nodes/n1`).
-    let (first, second) = (call.value("first"), call.value("second"));
+    let first = call.value("first");
+    let second = call.value("second");
     let is_metric = |text: &str| text.split(',').all(|part| METRICS.contains(&part) || part == "_all");
     let (filter, metrics) = match (first, second) {
         (first, "") if is_metric(first) => ("", first),
@@ -115,7 +116,8 @@ pub(crate) struct NodesHeaderJson {
 pub(crate) fn header_json(responses: &[NodeStatsResult]) -> NodesHeaderJson {
     let failure = |(node, stats): &NodeStatsResult| Some(node_error_json(&node.id, stats.as_ref().err()?));
     let failures: Vec<ErrorJson> = responses.iter().filter_map(failure).collect();
-    let (total, failed) = (responses.len(), failures.len());
+    let total = responses.len();
+    let failed = failures.len();
     NodesHeaderJson { total, successful: total - failed, failed, failures: non_empty(failures) }
 }
 
@@ -206,10 +208,13 @@ async fn hot_threads(app: App, call: Call) -> Result<Response> {
     let threads = call.params.int("threads")?.unwrap_or(3);
     let ignore_idle = call.params.bool("ignore_idle_threads", true)?;
     let of_processors = call.params.text("type").or_else(|| call.params.text("doc_type")).is_none_or(|kind| kind == "cpu");
-    let (mut text, now, watched) = (String::new(), iso_time(clock::wall_millis()), format_time(interval));
+    let mut text = String::new();
+    let now = iso_time(clock::wall_millis());
+    let watched = format_time(interval);
     for (node, busy) in hot_threads::execute(&app.services, &call.context, call.value("first"), interval).await {
         let Ok(mut busy) = busy else { continue };
-        let (host, labels) = (host_of(&node.transport_address), &node.attributes);
+        let host = host_of(&node.transport_address);
+        let labels = &node.attributes;
         let labels: Vec<String> = labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
         text.push_str(&format!(
             "::: {{{}}}{{{}}}{{{}}}{{{host}}}{{{}}}{{{}}}{{{}}}\n   Hot threads at {now}, interval={watched}, busiestThreads={threads}, ignoreIdleThreads={ignore_idle}:\n   \n",

@@ -31,7 +31,8 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn recoveries(app: App, call: Call) -> Result<Json<Named<IndexRecoveryJson>>> {
     let options = IndicesOptions { expand_closed: true, ..IndicesOptions::default() };
-    let (detailed, active_only) = (call.params.bool("detailed", false)?, call.params.bool("active_only", false)?);
+    let detailed = call.params.bool("detailed", false)?;
+    let active_only = call.params.bool("active_only", false)?;
     let human = call.params.bool("human", false)?;
     let found = recovery::execute(&app.services, &call.context, call.indices(options)?).await?;
     let mut shown = Named::new();

@@ -153,7 +153,8 @@ fn tasks_json(node: &NodeDescription, tasks: &[TaskInfo], detailed: bool) -> imp
 fn by_node(found: &[NodeTasks], detailed: bool) -> TasksJson {
     let busy = told(found).filter(|(_, tasks)| !tasks.is_empty());
     let nodes = busy.map(|(node, tasks)| {
-        let (attributes, tasks) = (non_empty(attributes_json(node)), tasks_json(node, tasks, detailed).collect());
+        let attributes = non_empty(attributes_json(node));
+        let tasks = tasks_json(node, tasks, detailed).collect();
         (node.id.to_string(), NodeTasksJson { head: NodeHeadJson::of(node), attributes, tasks })
     });
     TasksJson { node_failures: failures(found), nodes: Some(nodes.collect()), tasks: None }

@@ -149,7 +149,8 @@ pub(super) struct PoolInfoJson {
 /// Renders the pools for nodes info.
 pub(super) fn info_json(stats: &NodeStats) -> Named<PoolInfoJson> {
     let shown = |pool: &Pool| {
-        let (Use { threads, queue_size, .. }, scales) = (Use::of(pool, stats), !pool.has_size());
+        let Use { threads, queue_size, .. } = Use::of(pool, stats);
+        let scales = !pool.has_size();
         PoolInfoJson {
             r#type: pool.kind,
             size: pool.has_size().then_some(threads),

@@ -45,7 +45,8 @@ fn document(mode: Security) -> Result<Value> {
     let settings = SchemaSettings::draft2020_12().for_serialize().with(|settings| settings.definitions_path = "/components/schemas".into());
     let derived = settings.into_generator();
     let mut builder = Builder { facts: read(ROUTES)?, mode, parameters: Map::new(), responses: Map::new(), derived };
-    let (mut paths, mut tags) = (json!({}), Vec::new());
+    let mut paths = json!({});
+    let mut tags = Vec::new();
     for (family, routes) in super::families() {
         tags.push(json!({"name": family}));
         for route in routes.iter().filter(|route| mode == Security::On || !route.action.0.starts_with(security::ACTIONS)) {
@@ -107,8 +108,8 @@ impl Builder {
 
     fn parameter(&mut self, line: &str, location: &str, name: &str) -> Value {
         let described = |schema: Value| json!({"name": name, "in": location, "required": location == "path", "schema": schema});
-        let exception =
-            entries(&self.facts["exceptions"]).find_map(|(lines, types)| if pattern::matches(lines, line) { types.get(name) } else { None });
+        let exception = entries(&self.facts["exceptions"])
+            .find_map(|(lines, types)| if pattern::matches(lines, line) { types.get(name) } else { None });
         if let Some(shorthand) = exception {
             return described(schema::expand(shorthand));
         }
@@ -207,7 +208,8 @@ mod tests {
     /// The second of two structs with one name would get a number, which depends on the order of the routes.
     #[test]
     fn a_derived_schema_has_a_name_of_its_own() {
-        let (document, written) = (document(Security::On).unwrap(), schema::named(&read(SCHEMAS).unwrap()));
+        let document = document(Security::On).unwrap();
+        let written = schema::named(&read(SCHEMAS).unwrap());
         for (name, schema) in entries(&document["components"]["schemas"]) {
             match written.get(name) {
                 Some(written) => assert_eq!(schema, written, "{name}"),
@@ -218,7 +220,8 @@ mod tests {
 
     #[test]
     fn every_pattern_and_parameter_in_the_facts_belongs_to_a_route() {
-        let (facts, routes) = (read(ROUTES).unwrap(), crate::routes());
+        let facts = read(ROUTES).unwrap();
+        let routes = crate::routes();
         let lines: Vec<String> =
             routes.iter().flat_map(|route| route.methods.iter().map(move |method| format!("{method} {}", route.path))).collect();
         for (lines_meant, _) in entries(&facts["bodies"]).chain(entries(&facts["exceptions"])) {

@@ -72,7 +72,8 @@ const KEEP_ALIVE: Duration = Duration::from_secs(300);
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     const POST: &[Method] = &[Method::POST];
-    let (update, delete) = (Action("indices:data/write/update/byquery"), Action("indices:data/write/delete/byquery"));
+    let update = Action("indices:data/write/update/byquery");
+    let delete = Action("indices:data/write/delete/byquery");
     let mut routes = vec![
         Route::new(POST, "/_reindex", Action("indices:data/write/reindex"), &[TASK, &["require_alias", "pipeline"]], copy),
         Route::new(POST, "/{index}/_update_by_query", update, &[TASK, QUERY, INDICES, SOURCE, &["pipeline"]], update_by_query),
@@ -136,7 +137,8 @@ fn request(operation: Operation, search: SearchRequest) -> ByScrollRequest {
 
 /// Parses a by-query request, which is a search with a few more fields. The search itself is left in `call`.
 fn by_query(call: &mut Call, mut fields: Map<String, Value>, operation: Operation) -> Result<ByScrollRequest> {
-    let (conflicts, max_docs) = (fields.shift_remove("conflicts"), fields.shift_remove("max_docs"));
+    let conflicts = fields.shift_remove("conflicts");
+    let max_docs = fields.shift_remove("max_docs");
     // Here `size` is the old name of `max_docs`, and `timeout` applies to the writes.
     let size = call.params.int("size")?;
     let batch = call.params.int("scroll_size")?.map(Value::from).or_else(|| fields.get("size").cloned());

@@ -27,7 +27,9 @@ async fn execute(app: App, call: Call) -> Result<Response> {
 }
 
 fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
-    let (mut script, mut name, mut setup) = (None, None, Vec::new());
+    let mut script = None;
+    let mut name = None;
+    let mut setup = Vec::new();
     for field in fields::of_object(body, PARSER)? {
         match field.name.as_str() {
             "script" => script = Some(Script::from_json(&field.value).map_err(|cause| field.failed(field.node.location, cause))?),
@@ -50,7 +52,9 @@ fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
 }
 
 fn context_setup(fields: Vec<Field<'_>>) -> Result<ContextSetup> {
-    let (mut index, mut document, mut search) = (None, None, SearchSource::default());
+    let mut index = None;
+    let mut document = None;
+    let mut search = SearchSource::default();
     for field in fields {
         match field.name.as_str() {
             "index" => index = Some(field.text()?),

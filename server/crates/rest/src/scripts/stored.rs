@@ -62,7 +62,9 @@ fn parse(body: &[u8]) -> Result<StoredScript> {
 }
 
 fn script(fields: Vec<Field<'_>>) -> Result<StoredScript> {
-    let (mut lang, mut source, mut options) = (None, None, BTreeMap::new());
+    let mut lang = None;
+    let mut source = None;
+    let mut options = BTreeMap::new();
     for field in fields {
         match field.name.as_str() {
             "lang" => lang = Some(field.text()?),

@@ -58,7 +58,8 @@ async fn analyze(app: App, call: Call) -> Result<Response> {
 
 /// Parses a body into a request and the attributes that `explain` should show.
 fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
-    let (mut request, mut attributes) = (AnalyzeTextRequest::default(), Vec::new());
+    let mut request = AnalyzeTextRequest::default();
+    let mut attributes = Vec::new();
     for field in ObjectField::all(PARSER, body)? {
         if matches!(field.key, "tokenizer" | "filter" | "char_filter") {
             // A definition takes as much here as in the settings of an index. A malformed one gets its error below.
@@ -84,7 +85,8 @@ fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
 fn texts(field: ObjectField<'_>) -> Result<Vec<String>> {
     let NodeValue::Array(items) = &field.node.value else { return field.texts() };
     let one = |item: &Node<'_>| {
-        let ((line, column), kind) = (item.location, item.kind_name());
+        let (line, column) = item.location;
+        let kind = item.kind_name();
         let reason = match item.value {
             NodeValue::Text(_) | NodeValue::Number(_) | NodeValue::Bool(_) => return text_of(item),
             NodeValue::Array(_) => "expected value but got [START_ARRAY]".to_owned(),
@@ -113,7 +115,8 @@ fn components(field: ObjectField<'_>) -> Result<Vec<ComponentRef>> {
     let NodeValue::Array(items) = &field.node.value else { return Err(field.wrong_kind()) };
     let one = |item: &Node<'_>| {
         component(item).ok_or_else(|| {
-            let ((line, column), kind) = (item.location, item.kind_name());
+            let (line, column) = item.location;
+            let kind = item.kind_name();
             let reason = format!("[{line}:{column}] Expected [VALUE_STRING] or [START_OBJECT], got {kind}");
             failed_exactly_at(PARSER, field.key, item.location, Error::XContentParse { reason, cause: None })
         })

@@ -22,8 +22,10 @@ const SCROLL: &[&[&str]] = &[&["scroll", "scroll_id", "rest_total_hits_as_int"]]
 const CREATE_PIT: &[&[&str]] = &[INDICES, &["keep_alive", "routing", "preference", "allow_partial_pit_creation"]];
 
 pub(super) fn routes() -> Vec<Route> {
-    let (next, clear) = (Action("indices:data/read/scroll"), Action("indices:data/read/scroll/clear"));
-    let (create, delete) = (Action("indices:data/read/point_in_time/create"), Action("indices:data/read/point_in_time/delete"));
+    let next = Action("indices:data/read/scroll");
+    let clear = Action("indices:data/read/scroll/clear");
+    let create = Action("indices:data/read/point_in_time/create");
+    let delete = Action("indices:data/read/point_in_time/delete");
     vec![
         Route::new(GET_OR_POST, "/_search/scroll", next, SCROLL, next_page),
         Route::new(GET_OR_POST, "/_search/scroll/{scroll_id}", next, SCROLL, next_page),
@@ -37,7 +39,8 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn next_page(app: App, call: Call) -> Result<Response> {
-    let (mut id, mut keep_alive) = (scroll_id_in_url(&call).map(str::to_owned), call.params.time("scroll")?);
+    let mut id = scroll_id_in_url(&call).map(str::to_owned);
+    let mut keep_alive = call.params.time("scroll")?;
     for (key, value) in body_fields(&call)? {
         match (key.as_str(), value) {
             ("scroll_id", Value::String(text)) => id = Some(text),

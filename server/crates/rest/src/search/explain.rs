@@ -96,7 +96,8 @@ async fn explain(app: App, call: Call) -> Result<Response> {
 }
 
 async fn validate(app: App, call: Call) -> Result<Response> {
-    let (explains, all_shards) = (call.params.bool("explain", false)?, call.params.bool("all_shards", false)?);
+    let explains = call.params.bool("explain", false)?;
+    let all_shards = call.params.bool("all_shards", false)?;
     let is_detailed = call.params.bool("rewrite", false)? || explains || all_shards;
     let source = match query_source(&call) {
         Ok(source) if source.query.is_none() && !call.body.is_empty() => return Err(Error::invalid_request("query cannot be null")),
@@ -106,7 +107,8 @@ async fn validate(app: App, call: Call) -> Result<Response> {
     };
     let indices = call.indices(IndicesOptions { allow_no_indices: false, ..IndicesOptions::default() })?;
     let response = validate::execute(&app.services, &call.context, ValidateRequest { indices, source, all_shards }).await?;
-    let (shards, validations) = (&response.shards, &response.validations);
+    let shards = &response.shards;
+    let validations = &response.validations;
     let mut body = json!({
         "_shards": {"total": shards.total, "successful": shards.successful, "failed": shards.failed},
         "valid": validations.iter().all(|validation| validation.outcome.is_ok()),

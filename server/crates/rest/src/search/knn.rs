@@ -23,7 +23,8 @@ macro_rules! both {
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (get, post): (&[Method], &[Method]) = (&[Method::GET], &[Method::POST]);
+    let get: &[Method] = &[Method::GET];
+    let post: &[Method] = &[Method::POST];
     let stats_paths = [both!("stats"), both!("stats/{stat}"), both!("{node_id}/stats"), both!("{node_id}/stats/{stat}")].concat();
     let mut routes: Vec<Route> = stats_paths
         .into_iter()
@@ -31,7 +32,8 @@ pub(crate) fn routes() -> Vec<Route> {
         .collect();
     let ordering = |methods, path, action, order| Route::new(methods, path, Action(action), &[], move |app, call| give(app, call, order));
     routes.extend(both!("warmup/{index}").map(|path| ordering(get, path, "cluster:admin/knn_warmup_action", VectorOrder::Warm)));
-    let (model, train) = ("/_plugins/_knn/models/{model_id}", Action("cluster:admin/knn_training_model_action"));
+    let model = "/_plugins/_knn/models/{model_id}";
+    let train = Action("cluster:admin/knn_training_model_action");
     routes.extend([
         ordering(post, "/_plugins/_knn/clear_cache/{index}", "cluster:admin/clear_cache_action", VectorOrder::Close),
         Route::new(get, model, Action("cluster:admin/knn_get_model_action"), &[], find_model),
@@ -82,7 +84,9 @@ async fn stats(app: App, call: Call) -> Result<Response> {
 
 /// Vectors are memory-mapped, so there is no capacity to reach and nothing to evict. The share is that of the node's memory.
 fn node_json(node: &NodeStats, sees: &dyn Fn(&str) -> bool) -> Map<String, Value> {
-    let (counts, open, queries) = (node.vectors.counts, &node.vectors.open, node.requests.vector_queries);
+    let counts = node.vectors.counts;
+    let open = &node.vectors.open;
+    let queries = node.requests.vector_queries;
     let percentage = |bytes: u64| bytes as f64 * 100.0 / node.memory_max.max(1) as f64;
     let of_index = |&(fields, bytes): &(u64, u64)| json!({"graph_memory_usage": bytes.div_ceil(1024), "graph_memory_usage_percentage": percentage(bytes), "graph_count": fields});
     let indices: Map<String, Value> = open.iter().filter(|(name, _)| sees(name)).map(|(name, sum)| (name.clone(), of_index(sum))).collect();

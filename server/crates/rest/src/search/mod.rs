@@ -32,7 +32,8 @@ const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (action, multiple) = (Action("indices:data/read/search"), Action("indices:data/read/msearch"));
+    let action = Action("indices:data/read/search");
+    let multiple = Action("indices:data/read/msearch");
     let msearch = |app, call| msearch_with(app, call, None);
     let mut routes = vec![
         Route::new(GET_OR_POST, "/_search", action, SEARCH, search),
@@ -60,7 +61,8 @@ pub(crate) async fn search_with_status(app: App, call: Call) -> Result<Response>
 /// Runs a search for another handler, and returns its response.
 pub(crate) async fn search_json(app: &App, call: Call) -> Result<serde_json::Value> {
     let context = Context { deadline: clock::now() + DEFAULT_TIMEOUT, ..call.context.clone() };
-    let (request, format) = (request::parse(&call)?, ResponseFormat::of(app, &call.params)?);
+    let request = request::parse(&call)?;
+    let format = ResponseFormat::of(app, &call.params)?;
     let found = search::execute(&app.services, &context, request).await?;
     json::parse(&json::to_bytes(&Rendered::of(&found, format))?)
 }

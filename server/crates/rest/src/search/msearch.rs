@@ -56,7 +56,8 @@ pub(crate) async fn msearch_with(app: App, call: Call, prepare: Option<Prepare<'
     let (mut requests, formats) = parse(&app, &call, prepare)?;
     tenants::redirect(&app.services, &call.context, requests.iter_mut().flatten().flat_map(|request| &mut request.indices.names))?;
     let mut outcomes = msearch::stream(&app.services, &call.context, requests, max_concurrent).zip(futures::stream::iter(formats));
-    let (mut responses, mut bytes) = (Vec::new(), 0);
+    let mut responses = Vec::new();
+    let mut bytes = 0;
     while let Some((outcome, format)) = outcomes.next().await {
         let rendered = match outcome {
             Ok(found) => render::json(&Rendered::of(&found, format).with_status()),
@@ -79,7 +80,8 @@ fn parse(app: &App, call: &Call, prepare: Option<Prepare<'_>>) -> Result<(Vec<Re
     let text =
         whole.strip_suffix(b"\n").ok_or_else(|| Error::illegal_argument("The msearch request must be terminated by a newline [\n]"))?;
     let mut lines = text.strip_prefix(b"\n").unwrap_or(text).split(|byte| *byte == b'\n');
-    let (mut requests, mut formats) = (Vec::new(), Vec::new());
+    let mut requests = Vec::new();
+    let mut formats = Vec::new();
     while let (Some(header), Some(body)) = (lines.next(), lines.next()) {
         budget::spend(64);
         let mut item = with_header(call, header)?;
@@ -106,7 +108,9 @@ fn parse(app: &App, call: &Call, prepare: Option<Prepare<'_>>) -> Result<(Vec<Re
 
 /// Returns the call without its body, with the indices and parameters that a header line overrides.
 fn with_header(call: &Call, line: &[u8]) -> Result<Call> {
-    let (values, params, context) = (call.values.clone(), call.params.clone(), call.context.clone());
+    let values = call.values.clone();
+    let params = call.params.clone();
+    let context = call.context.clone();
     let mut item = Call { values, params, context, body: Bytes::new(), accept: None, scope: None, permit: call.permit.split() };
     if matches!(line.trim_ascii(), b"" | b"null") {
         return Ok(item);

@@ -11,7 +11,8 @@ use tandem_common::{Action, Result};
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (one, read) = ("/_search/pipeline/{id}", Action("cluster:admin/search/pipeline/get"));
+    let one = "/_search/pipeline/{id}";
+    let read = Action("cluster:admin/search/pipeline/get");
     vec![
         Route::new(&[Method::GET], "/_search/pipeline", read, &[CLUSTER_MANAGER], get),
         Route::new(&[Method::GET], one, read, &[CLUSTER_MANAGER], get),

@@ -34,7 +34,8 @@ async fn evaluate(app: App, call: Call) -> Result<Response> {
 }
 
 fn details_json(rated: &RatedHits) -> Value {
-    let (mut unrated, mut hits) = (Vec::new(), Vec::new());
+    let mut unrated = Vec::new();
+    let mut hits = Vec::new();
     for (index, hit, rating) in &rated.hits {
         budget::tick();
         let mut shown = json!({"_index": index, "_id": hit.id});

@@ -81,7 +81,8 @@ fn source(call: &Call) -> Result<SearchSource> {
     let mut fields = parameters(params)?;
     fields.extend(call.source_parameters().map(|source| ("_source".to_owned(), source)));
     // These two parameters add to the lists of the body.
-    let (sort, docvalue_fields) = (std::mem::take(&mut source.sort), std::mem::take(&mut source.docvalue_fields));
+    let sort = std::mem::take(&mut source.sort);
+    let docvalue_fields = std::mem::take(&mut source.docvalue_fields);
     source.merge(&fields)?;
     source.sort.splice(..0, sort);
     source.docvalue_fields.splice(..0, docvalue_fields);

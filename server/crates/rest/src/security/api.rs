@@ -123,7 +123,9 @@ async fn handle(app: App, call: Call, endpoint: Endpoint, method: &'static str) 
 }
 
 async fn serve(services: &Services, call: &Call, endpoint: Endpoint, method: &str) -> Result<Response, Refusal> {
-    let (context, name, named) = (&call.context, call.value("name"), call.values.get("name").cloned());
+    let context = &call.context;
+    let name = call.value("name");
+    let named = call.values.get("name").cloned();
     let shown = |body: Value| -> Result<Response, Refusal> { Ok(Response::ok(&body)?) };
     let live_tokens = LiveTokens::parse(call.params.get("api_tokens"))?;
     match (endpoint, method) {

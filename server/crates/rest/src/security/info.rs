@@ -33,7 +33,8 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn auth_info(app: App, call: Call) -> Result<Response> {
-    let (caller, connection) = (Caller::of(&app.services, &call.context)?, Connection::current());
+    let caller = Caller::of(&app.services, &call.context)?;
+    let connection = Connection::current();
     let Caller { user, roles } = &caller;
     Response::ok(&json!({
         "user": described(user, &connection),
@@ -76,7 +77,8 @@ async fn put_account(app: App, call: Call) -> Result<Response> {
 }
 
 async fn permissions(app: App, call: Call) -> Result<Response> {
-    let (caller, settings) = (Caller::of(&app.services, &call.context)?, &app.services.settings);
+    let caller = Caller::of(&app.services, &call.context)?;
+    let settings = &app.services.settings;
     let has_access = caller.has_api_access(settings);
     Response::ok(&json!({
         "user": described(&caller.user, &Connection::current()),
@@ -87,7 +89,8 @@ async fn permissions(app: App, call: Call) -> Result<Response> {
 }
 
 async fn dashboards_info(app: App, call: Call) -> Result<Response> {
-    let (caller, settings) = (Caller::of(&app.services, &call.context)?, &app.services.settings);
+    let caller = Caller::of(&app.services, &call.context)?;
+    let settings = &app.services.settings;
     let state = app.services.cluster.state();
     let tenancy = tenancy_of(&state);
     let rule = "Password should be at least 12 characters long, or 8 with three of lower case, upper case, digits and signs.";

@@ -60,7 +60,8 @@ async fn table(app: App, call: Call) -> Result<Response> {
 }
 
 fn row(info: &SnapshotInfo) -> Vec<Cell> {
-    let (start, end) = (info.header.start_millis.div_euclid(1_000), info.end_millis.unwrap_or(0).div_euclid(1_000));
+    let start = info.header.start_millis.div_euclid(1_000);
+    let end = info.end_millis.unwrap_or(0).div_euclid(1_000);
     let millis = info.end_millis.unwrap_or_else(clock::wall_millis).saturating_sub(info.header.start_millis);
     vec![
         info.header.name.as_str().into(),

@@ -26,8 +26,10 @@ const LENIENT: &[&str] = &["ignore_unavailable"];
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let (repository, snapshot) = ("/_snapshot/{repository}", "/_snapshot/{repository}/{snapshot}");
-    let (list, watch) = (Action("cluster:admin/repository/get"), Action("cluster:admin/snapshot/status"));
+    let snapshot = "/_snapshot/{repository}/{snapshot}";
+    let repository = "/_snapshot/{repository}";
+    let list = Action("cluster:admin/repository/get");
+    let watch = Action("cluster:admin/snapshot/status");
     let mut routes = vec![
         Route::new(&[Method::GET], "/_snapshot", list, &[CLUSTER_MANAGER, &["local"]], get_repositories),
         Route::new(&[Method::GET], repository, list, &[CLUSTER_MANAGER, &["local"]], get_repositories),
@@ -101,7 +103,8 @@ async fn put_repository(app: App, call: Call) -> Result<Response> {
     let given = call.required_json()?;
     let verifies = call.params.bool("verify", true)? && body::flag(&given, "verify", true)?;
     let verification = if verifies { Verification::AllNodes } else { Verification::None };
-    let (name, metadata) = (call.value("repository"), body::repository(&given)?);
+    let name = call.value("repository");
+    let metadata = body::repository(&given)?;
     tandem_state::archive_place::check_change(&app.services.cluster.state(), name, &metadata)?;
     let put = repositories::put(&app.services, &call.context, name, metadata, verification).await?;
     Response::acknowledged(put.acknowledged)
@@ -135,7 +138,8 @@ async fn create_snapshot(app: App, call: Call) -> Result<Response> {
 }
 
 async fn get_snapshots(app: App, call: Call) -> Result<Response> {
-    let (names, lenient) = (split_list(call.value("snapshot")), call.params.bool("ignore_unavailable", false)?);
+    let names = split_list(call.value("snapshot"));
+    let lenient = call.params.bool("ignore_unavailable", false)?;
     let verbose = call.params.bool("verbose", true)?;
     let found = get::execute(&app.services, &call.context, call.value("repository"), &names, lenient).await?;
     let shown: Vec<Value> = found.iter().map(|info| if verbose { render::snapshot(info) } else { render::brief(info) }).collect();
@@ -149,7 +153,8 @@ async fn delete_snapshots(app: App, call: Call) -> Result<Response> {
 
 async fn clone_snapshot(app: App, call: Call) -> Result<Response> {
     let indices = body::indices(&call.required_json()?, create::DEFAULT_OPTIONS)?;
-    let (source, target) = (call.value("snapshot"), call.value("target_snapshot"));
+    let source = call.value("snapshot");
+    let target = call.value("target_snapshot");
     create::clone(&app.services, &call.context, call.value("repository"), source, target, indices).await?;
     Response::acknowledged(true)
 }

@@ -116,7 +116,9 @@ async fn stop(app: App, call: Call) -> Result<Response> {
 }
 
 async fn explain(app: App, call: Call) -> Result<Response> {
-    let (state, wanted, mut shown) = (app.services.cluster.state(), split_list(call.value("name")), Vec::new());
+    let state = app.services.cluster.state();
+    let wanted = split_list(call.value("name"));
+    let mut shown = Vec::new();
     for (name, policy) in state.snapshots.policies.iter().filter(|(name, _)| wanted.iter().any(|wanted| pattern::matches(wanted, name))) {
         let mut entry = json!({"name": name});
         for (key, workflow) in [("creation", Workflow::Creation), ("deletion", Workflow::Deletion)] {

@@ -56,7 +56,8 @@ pub(super) fn snapshot(info: &SnapshotInfo) -> Value {
 }
 
 pub(super) fn status(status: &SnapshotStatus) -> Value {
-    let (header, all) = (&status.info.header, status.indices.values().flatten().collect::<Vec<&ShardStatus>>());
+    let header = &status.info.header;
+    let all = status.indices.values().flatten().collect::<Vec<&ShardStatus>>();
     let mut indices = Map::new();
     for (name, shards) in &status.indices {
         let shards: Vec<&ShardStatus> = shards.iter().collect();

@@ -16,7 +16,8 @@ use tandem_state::resolve::Purpose;
 use tandem_state::streams::DataStream;
 
 pub(super) fn routes() -> Vec<Route> {
-    let (one, get_action) = ("/_data_stream/{name}", Action("indices:admin/data_stream/get"));
+    let one = "/_data_stream/{name}";
+    let get_action = Action("indices:admin/data_stream/get");
     let stats_action = Action("indices:monitor/data_stream/stats");
     vec![
         Route::new(&[Method::PUT], one, Action("indices:admin/data_stream/create"), &[CLUSTER_MANAGER], create),

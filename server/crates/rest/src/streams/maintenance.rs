@@ -50,7 +50,8 @@ async fn add_block(app: App, call: Call) -> Result<Response> {
         Ok(()) => json!({"name": name, "blocked": true}),
         Err(error) => json!({"name": name, "exception": {"type": error.type_name(), "reason": error.to_string()}}),
     };
-    let (acknowledged, indices) = (blocked.iter().all(|(_, outcome)| outcome.is_ok()), blocked.iter().map(shown).collect::<Vec<_>>());
+    let acknowledged = blocked.iter().all(|(_, outcome)| outcome.is_ok());
+    let indices = blocked.iter().map(shown).collect::<Vec<_>>();
     Response::ok(&json!({"acknowledged": acknowledged, "shards_acknowledged": acknowledged && !indices.is_empty(), "indices": indices}))
 }
 
@@ -66,7 +67,8 @@ async fn scale(app: App, call: Call) -> Result<Response> {
 }
 
 async fn clear(app: App, call: Call) -> Result<Response> {
-    let (request, field_data) = (call.params.bool("request", false)?, call.params.bool("fielddata", false)?);
+    let request = call.params.bool("request", false)?;
+    let field_data = call.params.bool("fielddata", false)?;
     let fields = call.params.list("fields");
     let query = call.params.bool("query", false)?;
     // There is no file cache, but naming it still keeps the other caches from being cleared.

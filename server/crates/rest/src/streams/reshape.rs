@@ -24,7 +24,8 @@ const PUT_OR_POST: &[Method] = &[Method::PUT, Method::POST];
 const TASK_TIMEOUT: Duration = Duration::from_secs(3600);
 
 pub(super) fn routes() -> Vec<Route> {
-    let (rollover_action, resize_action) = (Action("indices:admin/rollover"), Action("indices:admin/resize"));
+    let rollover_action = Action("indices:admin/rollover");
+    let resize_action = Action("indices:admin/resize");
     let resizing = |path, kind| Route::new(PUT_OR_POST, path, resize_action, RESIZE, move |app, call| resize_index(app, call, kind));
     vec![
         Route::new(&[Method::POST], "/{index}/_rollover", rollover_action, ROLLOVER, roll_over),

@@ -28,8 +28,10 @@ const COLUMNS: [&str; 7] =
     ["NODE_ID", "WORKLOAD_GROUP_ID", "TOTAL_COMPLETIONS", "TOTAL_REJECTIONS", "TOTAL_CANCELLATIONS", "CPU_USAGE", "MEMORY_USAGE"];
 
 pub(super) fn routes() -> Vec<Route> {
-    let (all, one) = ("/_wlm/workload_group", "/_wlm/workload_group/{name}");
-    let (get_action, stats_action) = (Action("cluster:admin/opensearch/wlm/workload_group/_get"), Action("cluster:monitor/wlm/stats"));
+    let all = "/_wlm/workload_group";
+    let one = "/_wlm/workload_group/{name}";
+    let get_action = Action("cluster:admin/opensearch/wlm/workload_group/_get");
+    let stats_action = Action("cluster:monitor/wlm/stats");
     let mut routes = vec![
         Route::new(PUT_OR_POST, all, Action("cluster:admin/opensearch/wlm/workload_group/_create"), &[CLUSTER_MANAGER], create),
         Route::new(PUT_OR_POST, one, Action("cluster:admin/opensearch/wlm/workload_group/_update"), &[CLUSTER_MANAGER], update),

@@ -19,7 +19,8 @@ impl Compiler<'_> {
                 value = self.index(value, index, token.at)?;
                 continue;
             }
-            let (name, is_null_safe) = (self.name()?.text, token.text == "?.");
+            let name = self.name()?.text;
+            let is_null_safe = token.text == "?.";
             self.mark = token.at;
             value = if self.accept("(") {
                 let arguments = self.arguments()?;

@@ -67,7 +67,8 @@ impl Compiler<'_> {
     /// `Class.name(` or `new Class(`, before the arguments.
     pub(super) fn static_call(&mut self, class: Type, name: &str, at: usize) -> Flow<Expression> {
         let mut arguments = self.arguments()?;
-        let (owner, arity) = (class.simple_name(), arguments.len());
+        let owner = class.simple_name();
+        let arity = arguments.len();
         let mut next = || arguments.remove(0).into();
         match (owner, arity, math::unary(name), math::binary(name)) {
             ("Math" | "StrictMath", 1, Some(function), _) => return self.node(Node::Math(function, next()), Type::DOUBLE, at),
@@ -87,7 +88,8 @@ impl Compiler<'_> {
 
     /// A function of the script or of the context.
     pub(super) fn function_call(&mut self, name: &str, mut arguments: Vec<Expression>, at: usize) -> Flow<Expression> {
-        let (arity, access) = (arguments.len(), self.context.access);
+        let arity = arguments.len();
+        let access = self.context.access;
         if let Some(function) = self.function_named(name, arity) {
             let signature = self.signatures[function].clone();
             let pairs = arguments.into_iter().zip(signature.parameters);

@@ -91,11 +91,13 @@ impl<'s> Compiler<'s> {
         let is_head = |(_, length): &(Type, usize)| self.peek(*length).kind == TokenKind::Name && self.peek(length + 1).text == "(";
         let Some((returns, length)) = returns.filter(is_head) else { return Ok(None) };
         self.next += length;
-        let (name, parameters) = (self.advance().text, self.parameters()?);
+        let name = self.advance().text;
+        let parameters = self.parameters()?;
         if self.function_named(name, parameters.len()).is_some() {
             refuse!(at, "invalid function definition: found duplicate function [{name}/{}].", parameters.len());
         }
-        let (body, mut open) = (self.next, 1);
+        let body = self.next;
+        let mut open = 1;
         self.expect("{")?;
         while open > 0 {
             match self.advance().text {

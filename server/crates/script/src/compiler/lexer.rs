@@ -30,7 +30,9 @@ pub(super) struct Token<'s> {
 
 /// The last token is `End`.
 pub(super) fn tokens(source: &str) -> Flow<Vec<Token<'_>>> {
-    let (mut tokens, mut rest, mut at) = (Vec::new(), source, 0);
+    let mut tokens = Vec::new();
+    let mut rest = source;
+    let mut at = 0;
     while !rest.is_empty() {
         let mut length = blank_length(rest);
         if length == 0 {

@@ -57,7 +57,8 @@ impl<'s> Compiler<'s> {
             if !compiler.accept("?") {
                 return Ok(first);
             }
-            let (condition, yes) = (compiler.truth(first)?, compiler.formula()?);
+            let condition = compiler.truth(first)?;
+            let yes = compiler.formula()?;
             let no = compiler.expect(":").and_then(|()| compiler.formula())?;
             compiler.double(Node::Conditional(condition.into(), yes.into(), no.into()))
         })
@@ -66,7 +67,8 @@ impl<'s> Compiler<'s> {
     fn terms(&mut self, lowest: u8) -> Flow<Expression> {
         let mut left = self.factor()?;
         while let Some(level) = precedence(self.peek(0).text).filter(|level| *level >= lowest) {
-            let (symbol, right) = (self.advance(), self.nested(|compiler| compiler.terms(level + 1))?);
+            let symbol = self.advance();
+            let right = self.nested(|compiler| compiler.terms(level + 1))?;
             let node = match (symbol.text, Operator::of(symbol.text), Comparison::of(symbol.text)) {
                 ("+" | "-" | "*" | "/" | "%", Some(operator), _) => {
                     left = self.double(Node::Binary(operator, left.into(), right.into()))?;
@@ -129,7 +131,8 @@ impl<'s> Compiler<'s> {
         if self.peek(0).kind != TokenKind::Text {
             refuse!(self.mark, "Variable 'doc' must be used with a specific field like: doc['myfield']");
         }
-        let (field, mut member) = (lexer::unquoted(self.advance().text), "value");
+        let field = lexer::unquoted(self.advance().text);
+        let mut member = "value";
         self.expect("]")?;
         while matches!(member, "value" | "date" | "getDate") && self.accept(".") {
             member = self.name()?.text;
@@ -142,7 +145,8 @@ impl<'s> Compiler<'s> {
             let node = Node::Field(self.field(name), part);
             self.node(node, Type::Def, self.mark)
         };
-        let (is_empty, key) = (read(FieldPart::IsEmpty)?, member.trim_start_matches("get").to_lowercase());
+        let is_empty = read(FieldPart::IsEmpty)?;
+        let key = member.trim_start_matches("get").to_lowercase();
         let present = match (key.as_str(), library::static_method(&format!("field.{key}/1"))) {
             ("empty" | "isempty", _) => return Ok(is_empty.node),
             ("length" | "size" | "count", _) => read(FieldPart::Size)?,

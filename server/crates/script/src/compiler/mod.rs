@@ -181,7 +181,8 @@ impl<'s> Compiler<'s> {
     /// Returns the class or primitive type whose name starts `ahead` tokens from here, and the number of tokens in the name.
     fn class_at(&self, ahead: usize) -> Option<(Type, usize)> {
         let first = Some(self.peek(ahead)).filter(|token| token.kind == TokenKind::Name)?;
-        let (mut name, mut found) = (first.text.to_owned(), Type::named(first.text).map(|class| (class, 1)));
+        let mut name = first.text.to_owned();
+        let mut found = Type::named(first.text).map(|class| (class, 1));
         if matches!(first.text, "java" | "org" | "Map" | "AbstractMap" | "Base64" | "Normalizer") {
             for dot in (1..12).step_by(2).take_while(|dot| self.peek(ahead + dot).text == ".") {
                 name = format!("{name}.{}", self.peek(ahead + dot + 1).text);

@@ -85,7 +85,8 @@ impl<'s> Compiler<'s> {
     }
 
     fn static_member(&mut self, class: Type) -> Flow<Expression> {
-        let (dot, name) = (self.advance().at, self.name()?.text);
+        let dot = self.advance().at;
+        let name = self.name()?.text;
         if self.accept("(") {
             self.mark = dot;
             return self.static_call(class, name, dot);
@@ -97,7 +98,8 @@ impl<'s> Compiler<'s> {
     /// `[a, b]` or `[k: v]`.
     fn collection(&mut self) -> Flow<Expression> {
         let start = self.advance().at;
-        let (mut items, mut entries) = (Vec::new(), Vec::new());
+        let mut items = Vec::new();
+        let mut entries = Vec::new();
         let is_empty_map = self.accept(":");
         let mut continues = !is_empty_map && !self.sees("]");
         while continues {

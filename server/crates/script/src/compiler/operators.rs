@@ -67,7 +67,9 @@ impl Compiler<'_> {
     }
 
     fn conditional(&mut self, condition: Expression) -> Flow<Expression> {
-        let (start, condition, yes) = (condition.start, self.coerce(condition, Type::BOOLEAN)?, self.expression()?);
+        let start = condition.start;
+        let condition = self.coerce(condition, Type::BOOLEAN)?;
+        let yes = self.expression()?;
         self.expect(":")?;
         let no = self.expression()?;
         let (kind, promoted) = if yes.kind == no.kind {
@@ -93,7 +95,8 @@ impl Compiler<'_> {
     }
 
     fn assignment(&mut self, target: Expression, operator: Option<Operator>, value: Expression) -> Flow<Expression> {
-        let (declared, start) = (target.kind, target.start);
+        let declared = target.kind;
+        let start = target.start;
         let place = match target.node {
             Node::Local(slot) => match self.frame.captures.iter().find(|(local, _)| local.slot == slot) {
                 Some((local, _)) => refuse!(start, "Variable [{}] is read-only.", local.name),
@@ -157,7 +160,8 @@ impl Compiler<'_> {
                 (Node::Compare(comparison, left.into(), right.into()), Type::BOOLEAN)
             }
             ("&&" | "||", ..) => {
-                let (left, right) = (self.coerce(left, Type::BOOLEAN)?.into(), self.coerce(right, Type::BOOLEAN)?.into());
+                let left = self.coerce(left, Type::BOOLEAN)?.into();
+                let right = self.coerce(right, Type::BOOLEAN)?.into();
                 (if symbol == "&&" { Node::And(left, right) } else { Node::Or(left, right) }, Type::BOOLEAN)
             }
             ("?:", ..) => (Node::Elvis(left.into(), right.into()), Type::Def),
@@ -167,7 +171,8 @@ impl Compiler<'_> {
     }
 
     fn unary(&mut self) -> Flow<Expression> {
-        let (symbol, start) = (self.peek(0).text, self.peek(0).at);
+        let symbol = self.peek(0).text;
+        let start = self.peek(0).at;
         if symbol == "("
             && let Some((target, length)) = self.type_at(1)
             && self.peek(length + 1).text == ")"
@@ -215,7 +220,8 @@ impl Compiler<'_> {
     }
 
     fn cast(&mut self, value: Expression, target: Type, mut cast: Cast) -> Flow<Expression> {
-        let (start, at) = (value.start, value.at);
+        let start = value.start;
+        let at = value.at;
         match (&value.node, target) {
             _ if value.kind == target || (target == Type::Def && cast == Cast::Implicit && value.kind != Type::Void) => return Ok(value),
             (Node::Constant(Value::Null), Type::Primitive(_)) => refuse!(start, "Cannot cast null to a primitive type [{target}]."),

@@ -10,7 +10,8 @@ use tandem_common::script_failure::Exception;
 impl Compiler<'_> {
     /// The statements up to a closing brace or the end.
     pub(super) fn statements(&mut self) -> Flow<Vec<Statement>> {
-        let (start, mut body) = (self.peek(0).at, Vec::new());
+        let start = self.peek(0).at;
+        let mut body = Vec::new();
         while !matches!(self.peek(0).text, "}" | "") {
             if matches!(body.last(), Some(Statement::Return(_) | Statement::Throw(_) | Statement::Break | Statement::Continue)) {
                 refuse!(start, "invalid block: unreachable statement");
@@ -53,7 +54,8 @@ impl Compiler<'_> {
     }
 
     fn jump(&mut self) -> Flow<Statement> {
-        let (at, returns) = (self.begin_statement(), self.frame.returns);
+        let at = self.begin_statement();
+        let returns = self.frame.returns;
         Ok(match self.advance().text {
             "return" if matches!(self.peek(0).text, ";" | "}" | "") => match returns {
                 Type::Primitive(_) => refuse!(at, "cannot cast from [{returns}] to [void]"),
@@ -88,7 +90,8 @@ impl Compiler<'_> {
     }
 
     fn variable(&mut self, declared: Type) -> Flow<Statement> {
-        let (at, name) = (self.begin_statement(), self.name()?);
+        let at = self.begin_statement();
+        let name = self.name()?;
         let value = if self.accept("=") {
             self.expression().and_then(|value| self.stored(value, declared))?
         } else {
@@ -120,7 +123,9 @@ impl Compiler<'_> {
     }
 
     fn loop_statement(&mut self) -> Flow<Statement> {
-        let (at, first_token, scope) = (self.begin_statement(), self.next, self.frame.locals.len());
+        let at = self.begin_statement();
+        let first_token = self.next;
+        let scope = self.frame.locals.len();
         let mut statements = Vec::new();
         let head = match self.advance().text {
             "while" => Some(LoopKind::While { condition: Some(self.condition()?), step: None }),
@@ -163,12 +168,14 @@ impl Compiler<'_> {
     fn try_statement(&mut self) -> Flow<Statement> {
         self.begin_statement();
         self.advance();
-        let (body, mut catches) = (self.block()?, Vec::new());
+        let body = self.block()?;
+        let mut catches = Vec::new();
         while catches.is_empty() || self.sees("catch") {
             let at = self.begin_statement();
             self.expect("catch")?;
             self.expect("(")?;
-            let (declared, name) = (self.declared_type()?, self.name()?);
+            let declared = self.declared_type()?;
+            let name = self.name()?;
             let Type::Exception(class) = declared else { refuse!(at, "Not an exception type [{declared}].") };
             self.expect(")")?;
             catches.push(Catch { class, slot: self.declare(name, declared)?, body: self.block()? });

@@ -25,14 +25,16 @@ pub(super) const MEMBERS: Members = &[
     (BIG_INTEGER, "pow/1", |call| big(&power(&integer(call.this)?, call.int(0)?)?)),
     (BIG_INTEGER, "modPow/2 modInverse/1", modular),
     (BIG_INTEGER, "shiftLeft/1 shiftRight/1", |call| {
-        let (number, count) = (integer(call.this)?, call.int(0)?);
+        let number = integer(call.this)?;
+        let count = call.int(0)?;
         if (call.name == "shiftLeft") != (count >= 0) {
             return big(&(number >> count.unsigned_abs()));
         }
         charge(u64::from(count.unsigned_abs()) / 4).and_then(|()| big(&(number << count.unsigned_abs())))
     }),
     (BIG_INTEGER, "testBit/1 setBit/1 clearBit/1 flipBit/1", |call| {
-        let (mut number, bit) = (integer(call.this)?, u64::try_from(call.int(0)?).map_err(|_| fault!(Arithmetic, "Negative bit address"))?);
+        let mut number = integer(call.this)?;
+        let bit = u64::try_from(call.int(0)?).map_err(|_| fault!(Arithmetic, "Negative bit address"))?;
         let is_set = number.bit(bit);
         if call.name == "testBit" {
             return Ok(is_set.into());
@@ -107,7 +109,8 @@ fn arithmetic(name: &str, a: BigInt, b: BigInt) -> Flow<BigInt> {
         "xor" => a ^ b,
         "andNot" => a & !b,
         _ => {
-            let (mut a, mut b) = (a, b);
+            let mut a = a;
+            let mut b = b;
             while !b.is_zero() {
                 budget::steps(8 + b.bits() as usize / 64)?;
                 let rest = &a % &b;
@@ -130,7 +133,8 @@ fn modular(call: &mut Call<'_, '_>) -> Flow<Value> {
 }
 
 fn exact(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let (target, is_decimal) = (numbers::primitive(call.name.trim_end_matches("Exact")), call.this.is(BIG_DECIMAL));
+    let target = numbers::primitive(call.name.trim_end_matches("Exact"));
+    let is_decimal = call.this.is(BIG_DECIMAL);
     let whole = if is_decimal { super::decimals::exact_integer(call.this)? } else { integer(call.this)? };
     let narrowed = whole.to_i64().and_then(|long| Value::Long(long).to_primitive(target, Cast::Explicit).ok());
     narrowed.filter(|narrowed| narrowed.as_i64() == whole.to_i64()).ok_or_else(|| match is_decimal {

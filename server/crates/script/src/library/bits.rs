@@ -23,7 +23,8 @@ pub(super) const STATICS: Statics = &[
     ("Byte Short Integer", "toUnsignedLong/1", |call| Ok(Value::Long(bits(call, 0)? as i64))),
     ("Integer Long", "compareUnsigned/2", |call| Ok(Value::Int(bits(call, 0)?.cmp(&bits(call, 1)?) as i32))),
     ("Integer Long", "divideUnsigned/2 remainderUnsigned/2", |call| {
-        let (a, b) = (bits(call, 0)?, bits(call, 1)?);
+        let a = bits(call, 0)?;
+        let b = bits(call, 1)?;
         let result = if call.name == "divideUnsigned" { a.checked_div(b) } else { a.checked_rem(b) };
         Ok(of_bits(call, result.ok_or_else(|| fault!(Arithmetic, "/ by zero"))?))
     }),
@@ -35,7 +36,8 @@ pub(super) const STATICS: Statics = &[
     ("Integer Long", "reverse/1", |call| Ok(of_bits(call, bits(call, 0)?.reverse_bits() >> unused(call)))),
     ("Integer Long", "reverseBytes/1", |call| Ok(of_bits(call, bits(call, 0)?.swap_bytes() >> unused(call)))),
     ("Integer Long", "rotateLeft/2 rotateRight/2", |call| {
-        let (bits, distance) = (bits(call, 0)?, call.int(1)?);
+        let bits = bits(call, 0)?;
+        let distance = call.int(1)?;
         let left = if call.name == "rotateLeft" { distance } else { distance.wrapping_neg() } as u32;
         Ok(of_bits(call, if call.class == "Long" { bits.rotate_left(left) } else { (bits as u32).rotate_left(left).into() }))
     }),
@@ -92,7 +94,8 @@ fn of_bits(call: &Call<'_, '_>, bits: u64) -> Value {
 }
 
 fn parse_unsigned(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let (text, radix) = (call.text(0)?, call.int_or(1, 10)?);
+    let text = call.text(0)?;
+    let radix = call.int_or(1, 10)?;
     if text.starts_with('-') {
         throw!(NumberFormat, "Illegal leading minus sign on unsigned string {text}.");
     }

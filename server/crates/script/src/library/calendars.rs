@@ -48,7 +48,8 @@ pub(super) const MEMBERS: Members = &[
     (CALENDAR, "add/2", |call| store(call.this, add(resolved(call.this)?, call.int(1)?.into(), unit(row(call)?)?)?)),
     (CALENDAR, "clear/0", |call| store(call.this, midnight(resolved(call.this)?.zone)?)),
     (CALENDAR, "getActualMaximum/1", |call| {
-        let (time, (name, _)) = (resolved(call.this)?, row(call)?);
+        let time = resolved(call.this)?;
+        let (name, _) = row(call)?;
         Ok(Value::Int((maximum(time, name)? - i64::from(name == "MONTH_OF_YEAR")) as i32))
     }),
     (CALENDAR, "getTimeInMillis/0", |call| Ok(resolved(call.this)?.millis()?.into())),

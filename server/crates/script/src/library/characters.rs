@@ -34,7 +34,9 @@ pub(super) const MEMBERS: Members = &[
         Ok(Value::size(text[byte_range(&text, call.int(0)?, call.int(1)?)?].chars().count()))
     }),
     (STRING | BUILDER, "offsetByCodePoints/2", |call| {
-        let (text, from, count) = (call.this.characters()?, call.int(0)?, call.int(1)?);
+        let text = call.this.characters()?;
+        let from = call.int(0)?;
+        let count = call.int(1)?;
         let (before, after) = text.split_at(byte_range(&text, 0, from)?.end);
         let passed: String = if count < 0 {
             before.chars().rev().take(count.unsigned_abs() as usize).collect()
@@ -94,14 +96,17 @@ pub(super) fn letter(value: &Value) -> Flow<char> {
 }
 
 fn test(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let (letter, mut bytes) = (letter(&call.args[0])?, [0; 4]);
+    let letter = letter(&call.args[0])?;
+    let mut bytes = [0; 4];
     let text = letter.encode_utf8(&mut bytes);
     Ok(TESTS.iter().any(|(name, class)| *name == call.name && class.is_match(text)).into())
 }
 
 fn code_point(method: &str, text: &Value, index: i32) -> Flow<Value> {
-    let (text, is_before) = (text.characters()?, method == "codePointBefore");
-    let (length, at) = (length(&text)?, i64::from(index) - i64::from(is_before));
+    let text = text.characters()?;
+    let is_before = method == "codePointBefore";
+    let length = length(&text)?;
+    let at = i64::from(index) - i64::from(is_before);
     let unit = |at: i64| {
         usize::try_from(at)
             .ok()

@@ -59,7 +59,8 @@ pub(super) const MEMBERS: Members = &[
     (COLLECTION, "descendingIterator/0", |call| iterator(ListKind::List.of(reversed(call.this)?)?.frozen(), 0)),
     (ITERATOR, "hasNext/0 next/0 remove/0 hasPrevious/0 previous/0 nextIndex/0 previousIndex/0 set/1 add/1", iterate),
     (ITERATOR, "forEachRemaining/1", |call| {
-        let (items, position) = (call.this.field(0)?.held_elements()?, call.this.field(1)?.int()?);
+        let items = call.this.field(0)?.held_elements()?;
+        let position = call.this.field(1)?.int()?;
         call.this.set_field(1, Value::size(items.len()))?;
         for item in items.iter().skip(position as usize) {
             call.apply_to(item)?;
@@ -81,7 +82,9 @@ pub(super) const STATICS: Statics = &[
     }),
     ("Collections", "emptyIterator/0", |_| iterator(ListKind::List.of(Vec::new())?, 0)),
     ("Collections", "indexOfSubList/2 lastIndexOfSubList/2", |call| {
-        let (items, sought, mut found) = (call.args[0].elements()?, call.args[1].elements()?, Value::Int(-1));
+        let items = call.args[0].elements()?;
+        let sought = call.args[1].elements()?;
+        let mut found = Value::Int(-1);
         for start in 0..(items.len() + 1).saturating_sub(sought.len()) {
             if items[start..].iter().zip(&sought).map(|(a, b)| a.equals(b)).find(|same| !matches!(same, Ok(true))).unwrap_or(Ok(true))? {
                 found = Value::size(start);
@@ -93,12 +96,14 @@ pub(super) const STATICS: Statics = &[
         Ok(found)
     }),
     ("Collections", "copy/2", |call| {
-        let (mut items, new) = (list(call)?.elements()?, call.args[1].elements()?);
+        let mut items = list(call)?.elements()?;
+        let new = call.args[1].elements()?;
         items.get_mut(..new.len()).ok_or_else(|| fault!(IndexOutOfBounds, "Source does not fit in dest"))?.clone_from_slice(&new);
         void(list(call)?.row()?.replace(items))
     }),
     ("Collections", "shuffle/1 shuffle/2", |call| {
-        let (mut items, random) = (list(call)?.elements()?, call.args.get(1).cloned().map_or_else(super::math::random, Ok)?);
+        let mut items = list(call)?.elements()?;
+        let random = call.args.get(1).cloned().map_or_else(super::math::random, Ok)?;
         for count in (2..=items.len()).rev() {
             items.swap(count - 1, super::math::draw(&random, "nextInt", Some(count as i32))?.int()? as usize);
         }
@@ -109,11 +114,14 @@ pub(super) const STATICS: Statics = &[
     ("Collections", "frequency/2", |call| Ok(Value::size(count_contained(&ListKind::List.of(vec![call.arg(1)])?, &call.args[0])?))),
     ("Collections", "reverse/1", |call| void(list(call)?.row()?.replace(reversed(list(call)?)?))),
     ("Collections", "sort/1 sort/2", |call| {
-        let (list, comparator) = (list(call)?, call.arg(1));
+        let list = list(call)?;
+        let comparator = call.arg(1);
         void(list.row()?.replace(sort(call.machine, list, &comparator)?))
     }),
     ("Collections", "swap/3", |call| {
-        let (list, a, b) = (list(call)?.row()?, call.int(1)?, call.int(2)?);
+        let list = list(call)?.row()?;
+        let a = call.int(1)?;
+        let b = call.int(2)?;
         void(list.set(a, list.set(b, list.get(a)?)?))
     }),
     ("Collections", "rotate/2", |call| {
@@ -124,7 +132,8 @@ pub(super) const STATICS: Statics = &[
     }),
     ("Collections", "fill/2", |call| void(list(call)?.row()?.replace(list(call)?.elements()?.iter().map(|_| call.arg(1)).collect()))),
     ("Collections", "replaceAll/3", |call| {
-        let (mut items, mut is_found) = (list(call)?.elements()?, false);
+        let mut items = list(call)?.elements()?;
+        let mut is_found = false;
         for item in &mut items {
             if item.equals(&call.args[1])? {
                 (*item, is_found) = (call.arg(2), true);
@@ -134,7 +143,8 @@ pub(super) const STATICS: Statics = &[
     }),
     ("Collections", "binarySearch/2 binarySearch/3", |call| {
         let list = list(call)?.row()?;
-        let (mut low, mut high) = (0, i32::try_from(list.len()).unwrap_or(i32::MAX) - 1);
+        let mut low = 0;
+        let mut high = i32::try_from(list.len()).unwrap_or(i32::MAX) - 1;
         while low <= high {
             let middle = low.midpoint(high);
             match compare(call.machine, call.args.get(2).unwrap_or(&Value::Null), &list.get(middle)?, &call.args[1])? {
@@ -220,7 +230,8 @@ pub(super) fn add_all(collection: &Value, items: Vec<Value>) -> Flow<Value> {
 }
 
 fn remove_if(collection: &Value, test: &mut dyn FnMut(&Value) -> Flow<bool>) -> Flow<Value> {
-    let (mut kept, mut removed) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut removed = Vec::new();
     for item in collection.held_elements()? {
         if test(&item)? { removed.push(item) } else { kept.push(item) }
     }
@@ -242,8 +253,11 @@ fn iterator(row: Value, position: i32) -> Flow<Value> {
 }
 
 fn iterate(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let (collection, position, last) = (call.this.field(0)?, call.this.field(1)?.int()?, call.this.field(2)?.int()?);
-    let (row, has_next) = (collection.row()?, (position as usize) < collection.length());
+    let collection = call.this.field(0)?;
+    let position = call.this.field(1)?.int()?;
+    let last = call.this.field(2)?.int()?;
+    let row = collection.row()?;
+    let has_next = (position as usize) < collection.length();
     let (result, next, last) = match call.name {
         "hasNext" => return Ok(has_next.into()),
         "hasPrevious" => return Ok((position > 0).into()),

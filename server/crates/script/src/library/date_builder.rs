@@ -46,7 +46,8 @@ pub(super) const MEMBERS: Members = &[
         append(call, &letter.repeat(call.args.get(1).map(enums::text_style).transpose()?.map_or(4, |style| style.letters)))
     }),
     (FORMAT_BUILDER, "appendFraction/4", |call| {
-        let (least, most) = (call.int(1)?, call.int(2)?);
+        let least = call.int(1)?;
+        let most = call.int(2)?;
         if !enums::name(&call.args[0])?.ends_with("OF_SECOND") || !(0..=most).contains(&least) || !(1..=9).contains(&most) {
             throw!(IllegalArgument, "A fraction is one of a second, with 0 to 9 digits");
         }

@@ -93,7 +93,8 @@ pub(super) const MEMBERS: Members = &[
         Ok(Value::Bool(Unit::of(&call.args[0]).map_or_else(|_| read(call.this, &call.args[0]).is_ok(), |unit| unit.check(kind).is_ok())))
     }),
     (TEMPORAL, "range/1", |call| {
-        let (time, name) = (time(call.this)?, enums::name(&call.args[0])?);
+        let time = time(call.this)?;
+        let name = enums::name(&call.args[0])?;
         VALUE_RANGE.of(vec![supported(time.kind, name)?.1.into(), maximum(time, name)?.into()])
     }),
     (RANGE, "getMinimum/0 getMaximum/0", |call| call.this.field(usize::from(call.name == "getMaximum"))),
@@ -102,7 +103,9 @@ pub(super) const MEMBERS: Members = &[
     (WITH_DATE | YEAR_MONTH | MONTH_DAY, "withYear/1 withMonth/1 withDayOfMonth/1 withDayOfYear/1", with_named),
     (WITH_TIME, "withHour/1 withMinute/1 withSecond/1 withNano/1", with_named),
     (TEMPORAL, "with/2", |call| {
-        let (time, which, value) = (time(call.this)?, &call.args[0], call.long(1)?);
+        let time = time(call.this)?;
+        let which = &call.args[0];
+        let value = call.long(1)?;
         if !which.is(WEEK_FIELD) {
             return with(time, enums::name(which)?, value).map(Value::Time);
         }
@@ -227,7 +230,8 @@ pub(super) fn week_field(time: Time, weeks: Week, name: &str) -> Flow<i64> {
 fn in_week_year(time: Time, weeks: Week, year: i64) -> Flow<Time> {
     let summer = field(with(with(time, "DAY_OF_YEAR", 180)?, "YEAR", year)?, "EPOCH_DAY")?;
     let today = field(time, "EPOCH_DAY")?;
-    let (there, here) = (weeks.of(summer), weeks.of(today));
+    let there = weeks.of(summer);
+    let here = weeks.of(today);
     let day = summer + (here.1 - there.1) * 7 + here.2 - there.2;
     shift_local(time, (day - today - if weeks.of(day).0 == year { 0 } else { 7 }).into(), DAY)
 }
@@ -238,7 +242,8 @@ fn int_field(call: &mut Call<'_, '_>) -> Flow<Value> {
 
 /// A field, by the name of its constant or of its getter.
 pub(super) fn field(time: Time, name: &str) -> Flow<i64> {
-    let (local, nanos) = (time.local()?, i64::from(time.nanos));
+    let local = time.local()?;
+    let nanos = i64::from(time.nanos);
     let second_of_day = || i64::from(local.hour()) * 3_600 + i64::from(local.minute()) * 60 + i64::from(local.second());
     Ok(match name {
         "YEAR" | "getYear" | "getValue" => local.year().into(),
@@ -344,7 +349,8 @@ fn adjusted(time: Time, adjuster: &Value) -> Flow<Time> {
         Value::Constant(class, day) if class.class == DAY_OF_WEEK.class => with(time, "DAY_OF_WEEK", *day as i64 + 1),
         Value::Constant(class, month) if class.class == MONTH.class => with(time, "MONTH_OF_YEAR", *month as i64 + 1),
         _ => {
-            let (name, local) = (ADJUSTERS.cast(adjuster)?.field(0)?, time.local()?);
+            let name = ADJUSTERS.cast(adjuster)?.field(0)?;
+            let local = time.local()?;
             supported(time.kind, "DAY_OF_YEAR")?;
             time.with_local(adjusted_date(local.date(), name.text()?, adjuster)?.to_datetime(local.time()))
         }

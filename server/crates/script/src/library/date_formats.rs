@@ -144,7 +144,9 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
 
 /// The formatter of a pattern and a locale, which the runner keeps for the next document.
 fn remembered(call: &mut Call<'_, '_>, reader: Reader) -> Flow<Formatter> {
-    let (source, locale, class) = (call.text(0)?, locales::argument(call, 1)?, call.class);
+    let source = call.text(0)?;
+    let locale = locales::argument(call, 1)?;
+    let class = call.class;
     let known = &mut call.machine.state.memos.formats;
     if let Some((_, formatter)) = known.iter().find(|(of, known)| *of == class && *known.source == *source && known.locale == locale) {
         return Ok(formatter.clone());
@@ -207,7 +209,8 @@ impl Formatter {
         };
         let absent = self.absent_letters(time)?;
         let pruned = self.source.contains('[').then(|| DatePattern::clone(&self.pattern).without_optional(&absent));
-        let (rules, id) = (time.zone.rules(), time.zone.region_id());
+        let rules = time.zone.rules();
+        let id = time.zone.region_id();
         let info = rules.to_offset_info(Timestamp::from_second(time.seconds.min(Timestamp::MAX.as_second()))?);
         let abbreviation = id.map(|_| info.abbreviation()).filter(|name| !name.starts_with(['+', '-']));
         let zone = PrintedZone { offset_seconds: info.offset().seconds(), id, abbreviation };

@@ -84,7 +84,8 @@ fn resolve(formatter: &Formatter, mut parts: DateParts, text: &str) -> Flow<Time
     let names = if formatter.is_rfc_1123() { "" } else { text };
     let (rules, offset) = parts.take_zone();
     let named = rules.map(|rules| zone_of(&rules, names)).transpose()?;
-    let (kind, weekday) = (kind_of(&parts), parts.weekday);
+    let kind = kind_of(&parts);
+    let weekday = parts.weekday;
     if kind == TimeKind::MonthDay {
         // A leap year has every day.
         parts.year = Some(2000);
@@ -129,7 +130,8 @@ fn kind_of(parts: &DateParts) -> TimeKind {
 fn local_time(mut parts: DateParts, resolver: Resolver) -> Flow<DateTime> {
     if resolver == Resolver::Lenient && parts.week.1.or(parts.iso_week.1).is_none() {
         let hour = parts.hour.unwrap_or_else(|| parts.hour_of_half.unwrap_or(0) + if parts.afternoon == Some(true) { 12 } else { 0 });
-        let (year, day) = (parts.year.unwrap_or(1970), parts.day_of_year.or(parts.day).unwrap_or(1));
+        let year = parts.year.unwrap_or(1970);
+        let day = parts.day_of_year.or(parts.day).unwrap_or(1);
         let month = if parts.day_of_year.is_none() { parts.month.unwrap_or(1) } else { 1 };
         return rolled_over([year, month, day, hour, parts.minute.unwrap_or(0), parts.second.unwrap_or(0), parts.nanos.unwrap_or(0)]);
     }

@@ -244,7 +244,8 @@ pub(super) fn count_between(start: Time, end: Time, unit: Unit) -> Flow<i64> {
         Unit::Nanos(size @ DAY_NANOS..) if start.kind == TimeKind::Zoned => (local_nanos(end)? - local_nanos(start)?) / i128::from(size),
         Unit::Nanos(size) => (end.total_nanos() - start.total_nanos()) / i128::from(size),
         Unit::Months(size) => {
-            let (from, to) = (start.local()?, end.local()?);
+            let from = start.local()?;
+            let to = end.local()?;
             let months = i64::from(to.year() - from.year()) * 12 + i64::from(to.month() - from.month());
             let rest = (to.day(), to.time()).cmp(&(from.day(), from.time())) as i64;
             (if rest == -months.signum() { months + rest } else { months } / size).into()

@@ -84,7 +84,8 @@ pub(super) const STATICS: Statics = &[
         with(Time::of_local(TimeKind::LocalDate, civil(0, &call.args[..1])?, Zone::UTC)?, "DAY_OF_YEAR", call.long(1)?).map(Value::Time)
     }),
     ("LocalTime", "ofSecondOfDay/1 ofNanoOfDay/1", |call| {
-        let (count, size) = (call.long(0)?, if call.name == "ofNanoOfDay" { 1 } else { NANOS });
+        let count = call.long(0)?;
+        let size = if call.name == "ofNanoOfDay" { 1 } else { NANOS };
         if !(0..86_400 * NANOS / size).contains(&count) {
             throw!(DateTime, "Invalid value for {}: {count}", &call.name["of".len()..]);
         }

@@ -20,7 +20,8 @@ static CONTEXT: Class = Class {
 
 pub(super) const MEMBERS: Members = &[
     (BIG_DECIMAL, "add/1 add/2 subtract/1 subtract/2 multiply/1 multiply/2 min/1 max/1", |call| {
-        let (a, b) = (decimal(call.this)?, decimal(&call.args[0])?);
+        let a = decimal(call.this)?;
+        let b = decimal(&call.args[0])?;
         let scale = scale(&a).max(scale(&b));
         let result = match call.name {
             "add" => (a + b).with_scale(scale),
@@ -33,7 +34,8 @@ pub(super) const MEMBERS: Members = &[
     }),
     (BIG_DECIMAL, "divide/1 divide/2", |call| value(divide(&decimal(call.this)?, &decimal(&call.args[0])?, call.args.get(1))?)),
     (BIG_DECIMAL, "divideToIntegralValue/1 remainder/1 divideAndRemainder/1", |call| {
-        let (a, b) = (decimal(call.this)?, decimal(&call.args[0])?);
+        let a = decimal(call.this)?;
+        let b = decimal(&call.args[0])?;
         let whole = near_scale(&quotient(&a, &b, 0)?.0, scale(&a) - scale(&b));
         let taken = product(&whole, &b);
         let rest = (&a - &taken).with_scale(scale(&a).max(scale(&taken)));
@@ -47,7 +49,8 @@ pub(super) const MEMBERS: Members = &[
     (BIG_DECIMAL, "negate/0 negate/1", |call| value(in_context(-decimal(call.this)?, call.args.first())?)),
     (BIG_DECIMAL, "plus/0 plus/1 round/1", |call| value(in_context(decimal(call.this)?, call.args.first())?)),
     (BIG_DECIMAL, "pow/1 pow/2", |call| {
-        let ((digits, scale), exponent) = (decimal(call.this)?.into_bigint_and_scale(), call.int(0)?);
+        let (digits, scale) = decimal(call.this)?.into_bigint_and_scale();
+        let exponent = call.int(0)?;
         if exponent < 0 && call.args.len() == 1 {
             throw!(Arithmetic, "Invalid operation");
         }
@@ -59,7 +62,8 @@ pub(super) const MEMBERS: Members = &[
         value(rounded(&decimal(call.this)?, call.int(0)?.into(), mode)?)
     }),
     (BIG_DECIMAL, "movePointLeft/1 movePointRight/1 scaleByPowerOfTen/1", |call| {
-        let ((digits, old), places) = (decimal(call.this)?.into_bigint_and_scale(), i64::from(call.int(0)?));
+        let (digits, old) = decimal(call.this)?.into_bigint_and_scale();
+        let places = i64::from(call.int(0)?);
         let moved = checked(BigDecimal::new(digits, if call.name == "movePointLeft" { old + places } else { old - places }))?;
         value(if call.name == "scaleByPowerOfTen" { moved } else { moved.with_scale(scale(&moved).max(0)) })
     }),
@@ -181,12 +185,14 @@ fn quotient(a: &BigDecimal, b: &BigDecimal, to_scale: i64) -> Flow<(BigDecimal, 
     let shift = to_scale - scale(a) + scale(b);
     charge(shift.unsigned_abs())?;
     let widened = |number: &BigDecimal, places: i64| number.with_scale(scale(number) + places.max(0)).into_bigint_and_scale().0;
-    let (dividend, divisor) = (widened(a, shift), widened(b, -shift));
+    let dividend = widened(a, shift);
+    let divisor = widened(b, -shift);
     Ok((BigDecimal::new(&dividend / &divisor, to_scale), (dividend % divisor).is_zero()))
 }
 
 fn divide(a: &BigDecimal, b: &BigDecimal, context: Option<&Value>) -> Flow<BigDecimal> {
-    let (preferred, precision) = (scale(a) - scale(b), limits(context)?.map(|(precision, _)| precision));
+    let preferred = scale(a) - scale(b);
+    let precision = limits(context)?.map(|(precision, _)| precision);
     // A quotient that ends does so within four places for each digit of the divisor.
     let places = precision.map_or(4 * b.digits() as i64, |precision| precision + b.digits() as i64 + 1);
     match quotient(a, b, preferred + places)? {

@@ -83,7 +83,8 @@ pub(super) fn sort(machine: &mut Machine<'_>, collection: &Value, comparator: &V
 
 /// Returns the maximum if the method's name starts with `max`, otherwise the minimum. The first of equal items wins.
 pub(super) fn extreme(machine: &mut Machine<'_>, method: &str, items: Vec<Value>, comparator: &Value) -> Flow<Option<Value>> {
-    let (mut items, wanted) = (items.into_iter(), if method.starts_with("max") { 1 } else { -1 });
+    let mut items = items.into_iter();
+    let wanted = if method.starts_with("max") { 1 } else { -1 };
     let Some(first) = items.next() else { return Ok(None) };
     items
         .try_fold(first, |best, item| Ok(if compare(machine, comparator, &item, &best)?.signum() == wanted { item } else { best }))

@@ -41,7 +41,8 @@ pub(super) const MEMBERS: Members = &[
         numbers.iter().try_fold(0.0, |sum, number| Ok(sum + number.double()?)).map(Value::Double)
     }),
     (COLLECTION, "join/1", |call| {
-        let (mut text, separator) = (String::new(), call.text(0)?);
+        let mut text = String::new();
+        let separator = call.text(0)?;
         for item in call.this.elements()? {
             // Unlike `String.join`, this writes no separator after leading empty items.
             if !text.is_empty() {
@@ -92,7 +93,8 @@ fn every(call: &mut Call<'_, '_>) -> Flow<Value> {
 
 /// The items that match, and the others.
 pub(super) fn partition(call: &mut Call<'_, '_>) -> Flow<(Vec<Value>, Vec<Value>)> {
-    let (mut matching, mut others) = (Vec::new(), Vec::new());
+    let mut matching = Vec::new();
+    let mut others = Vec::new();
     for item in items(call.this)? {
         if visit(call, &item)?.boolean()? { matching.push(item) } else { others.push(item) }
     }

@@ -109,7 +109,8 @@ pub(super) fn remove_from_origin(view: &List, item: &Value) -> Flow<()> {
 }
 
 fn compute(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let (map, key) = (call.this.map()?, call.arg(0));
+    let map = call.this.map()?;
+    let key = call.arg(0);
     let new = match (call.name, current(call)?.into()) {
         ("computeIfAbsent", Value::Null) => call.apply_to(&key)?,
         ("computeIfAbsent", old) | ("computeIfPresent", old @ Value::Null) => return Ok(old),
@@ -121,7 +122,8 @@ fn compute(call: &mut Call<'_, '_>) -> Flow<Value> {
 }
 
 fn get_by_path(call: &mut Call<'_, '_>) -> Flow<Value> {
-    let (path, mut value) = (call.text(0)?, call.this.clone());
+    let path = call.text(0)?;
+    let mut value = call.this.clone();
     for (index, part) in path.split('.').enumerate() {
         let next = match (&value, part.parse()) {
             (Value::Map(map), _) => map.get(&part.into())?,

@@ -36,7 +36,8 @@ pub(super) const STATICS: Statics = &[
         call.double(0).map(|x| unary(call.name).map(|function| function(x)).into())
     }),
     ("Math", "max/2 min/2 pow/2 hypot/2 atan2/2", |call| {
-        let (x, y) = (call.double(0)?, call.double(1)?);
+        let x = call.double(0)?;
+        let y = call.double(1)?;
         Ok(binary(call.name).map(|function| function(x, y)).into())
     }),
     ("Math StrictMath", "scalb/2", |call| Ok((call.double(0)? * 2_f64.powi(call.int(1)?)).into())),
@@ -117,7 +118,8 @@ fn gaussian(random: &Value) -> Flow<f64> {
     }
     let coordinate = || draw(random, "nextDouble", None)?.double().map(|number| 2.0 * number - 1.0);
     loop {
-        let (x, y) = (coordinate()?, coordinate()?);
+        let x = coordinate()?;
+        let y = coordinate()?;
         let square = x * x + y * y;
         if square > 0.0 && square < 1.0 {
             let factor = (-2.0 * square.ln() / square).sqrt();

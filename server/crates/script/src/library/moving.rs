@@ -12,7 +12,8 @@ pub(super) const STATICS: Statics = &[
     (CLASS, "min/1", |call| Ok(window(call)?.into_iter().fold(f64::NAN, f64::min).into())),
     (CLASS, "sum/1", |call| super::streams::sum(None, &window(call)?.into_iter().map(Value::Double).collect::<Vec<_>>())),
     (CLASS, "stdDev/2", |call| {
-        let (values, mean) = (window(call)?, call.double(1)?);
+        let values = window(call)?;
+        let mean = call.double(1)?;
         Ok((values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / values.len() as f64).sqrt().into())
     }),
     (CLASS, "unweightedAvg/1", |call| forecast(call, &Model::Simple)),
@@ -20,7 +21,8 @@ pub(super) const STATICS: Statics = &[
     (CLASS, "ewma/2", |call| forecast(call, &Model::Ewma([call.double(1)?]))),
     (CLASS, "holt/3", |call| forecast(call, &Model::Holt([call.double(1)?, call.double(2)?]))),
     (CLASS, "holtWinters/6", |call| {
-        let (period, count) = (call.int(4)?, window(call)?.len());
+        let period = call.int(4)?;
+        let count = window(call)?.len();
         let settings = serde_json::json!({
             "alpha": call.double(1)?, "beta": call.double(2)?, "gamma": call.double(3)?,
             "period": period, "type": if call.args[5].boolean()? { "mult" } else { "add" },

@@ -27,7 +27,8 @@ pub(super) const MEMBERS: Members = &[
         Ok(Value::Null)
     }),
     (NUMBER_FORMAT, "setMinimumFractionDigits/1 setMaximumFractionDigits/1 setMinimumIntegerDigits/1", |call| {
-        let (mut state, count) = (state(call)?, call.int(0)?.clamp(0, DIGITS_MAX) as usize);
+        let mut state = state(call)?;
+        let count = call.int(0)?.clamp(0, DIGITS_MAX) as usize;
         let bounds = if call.name.contains("Fraction") { &mut state.format.fractions } else { &mut state.format.integers };
         *bounds = if call.name.contains("Minimum") { (count, bounds.1.max(count)) } else { (bounds.0.min(count), count) };
         Ok(Value::Null)
@@ -124,7 +125,8 @@ impl NumberFormat {
             throw!(IllegalArgument, "Cannot format given Object as a Number");
         }
         budget::steps(200)?;
-        let (double, places) = (number.double()?, self.format.fractions.1 as i64);
+        let double = number.double()?;
+        let places = self.format.fractions.1 as i64;
         if !double.is_finite() || self.format.is_scientific() {
             return Value::new_text(&self.format.print(double));
         }

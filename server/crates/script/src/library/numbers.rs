@@ -28,7 +28,8 @@ pub(super) const STATICS: Statics = &[
     (BOXES, "compare/2", |call| Ok(typed(call, 0)?.compare_to(&typed(call, 1)?)?.into())),
     ("Integer Long Float Double", "sum/2", |call| Operator::Add.apply(&typed(call, 0)?, &typed(call, 1)?)),
     ("Integer Long Float Double", "max/2 min/2", |call| {
-        let (a, b) = (typed(call, 0)?, typed(call, 1)?);
+        let a = typed(call, 0)?;
+        let b = typed(call, 1)?;
         Ok(if (a.compare_to(&b)? >= 0) == (call.name == "max") { a } else { b })
     }),
     ("Boolean", "parseBoolean/1", |call| Ok((!call.args[0].is_null() && call.text(0)?.eq_ignore_ascii_case("true")).into())),
@@ -103,7 +104,8 @@ pub(super) fn primitive(name: &str) -> Primitive {
 
 /// An argument as the type of the class.
 fn typed(call: &Call<'_, '_>, index: usize) -> Flow<Value> {
-    let (value, target) = (&call.args[index], primitive(call.class));
+    let value = &call.args[index];
+    let target = primitive(call.class);
     // An `int` that fits is narrowed, as a constant is.
     let narrowed = matches!(value, Value::Int(_)).then(|| value.to_primitive(target, Cast::Explicit).ok()).flatten();
     narrowed.filter(|narrowed| narrowed.as_i64() == value.as_i64()).map_or_else(|| value.to_primitive(target, Cast::Implicit), Ok)

@@ -44,7 +44,11 @@ pub(super) const STATICS: Statics = &[
     ("System", "currentTimeMillis/0", |_| Ok(clock::wall_millis().into())),
     ("System", "nanoTime/0", |_| Ok(clock::wall_millis().wrapping_mul(1_000_000).into())),
     ("System", "arraycopy/5", |call| {
-        let (source, from, target, to, count) = (call.args[0].row()?, call.int(1)?, call.args[2].row()?, call.int(3)?, call.int(4)?);
+        let source = call.args[0].row()?;
+        let from = call.int(1)?;
+        let target = call.args[2].row()?;
+        let to = call.int(3)?;
+        let count = call.int(4)?;
         let copied = (0..count).map(|offset| source.get(from.saturating_add(offset))).collect::<Flow<Vec<_>>>()?;
         budget::steps(copied.len())?;
         if !call.args[2].is_array() {

@@ -28,7 +28,9 @@ pub(super) const MEMBERS: Members = &[
     (PERIOD, "plusYears/1 plusMonths/1 plusDays/1", |call| changed(call, i64::saturating_add)),
     (PERIOD, "minusYears/1 minusMonths/1 minusDays/1", |call| changed(call, i64::saturating_sub)),
     (PERIOD, "plus/1 minus/1", |call| {
-        let (own, other, sign) = (parts(call.this)?, parts(&call.args[0])?, if call.name == "plus" { 1 } else { -1 });
+        let own = parts(call.this)?;
+        let other = parts(&call.args[0])?;
+        let sign = if call.name == "plus" { 1 } else { -1 };
         period([0, 1, 2].map(|position| own[position] + sign * other[position]))
     }),
     (PERIOD, "multipliedBy/1 negated/0", |call| {
@@ -86,13 +88,15 @@ fn of_months(months: i64, days: i64) -> Flow<Value> {
 }
 
 fn changed(call: &Call<'_, '_>, change: fn(i64, i64) -> i64) -> Flow<Value> {
-    let (mut parts, position) = (parts(call.this)?, position(call.name));
+    let mut parts = parts(call.this)?;
+    let position = position(call.name);
     parts[position] = change(parts[position], call.long(0)?);
     period(parts)
 }
 
 fn between(start: &Value, end: &Value) -> Flow<Value> {
-    let (start, end) = (obtain(time(start)?, TimeKind::LocalDate)?, obtain(time(end)?, TimeKind::LocalDate)?);
+    let start = obtain(time(start)?, TimeKind::LocalDate)?;
+    let end = obtain(time(end)?, TimeKind::LocalDate)?;
     let months = count_between(start, end, MONTHS)?;
     if end.seconds >= start.seconds {
         return of_months(months, count_between(add(start, months.into(), MONTHS)?, end, DAY)?);

@@ -21,11 +21,15 @@ const DATE_PATTERNS: &str = "H=HH|I=hh|k=H|l=h|M=mm|S=ss|L=SSS|N=SSSSSSSSS|p=a|z
     d=dd|e=d|R=HH:mm|T=HH:mm:ss|r=hh:mm:ss a|D=MM/dd/uu|F=uuuu-MM-dd|c=EEE MMM dd HH:mm:ss z uuuu";
 
 pub(super) fn format(template: &str, arguments: &[Value], locale: &Locale) -> Flow<Value> {
-    let (mut out, mut done, mut unnumbered, mut last) = (String::new(), 0, arguments.iter(), None);
+    let mut out = String::new();
+    let mut done = 0;
+    let mut unnumbered = arguments.iter();
+    let mut last = None;
     for found in SPECIFIER.captures_iter(template) {
         budget::steps(100)?;
         let number = |group| found.get(group).and_then(|digits| digits.as_str().parse::<usize>().ok());
-        let (whole, flags) = (found.get_match(), &found[2]);
+        let whole = found.get_match();
+        let flags = &found[2];
         let text = match &found[5] {
             "%" => "%".to_owned(),
             "n" => "\n".to_owned(),
@@ -117,7 +121,8 @@ fn date(value: &Value, letter: &str, locale: &Locale) -> Flow<String> {
 
 /// Gives a number the separators of the locale, and the sign that the flags ask for.
 fn signed(number: &str, flags: &str, locale: &Locale) -> String {
-    let (digits, (decimal, grouping)) = (number.trim_start_matches('-'), locale.separators());
+    let digits = number.trim_start_matches('-');
+    let (decimal, grouping) = locale.separators();
     let mut text = digits.replace('.', decimal.encode_utf8(&mut [0; 4]));
     if flags.contains(',') {
         for position in (1..digits.find(['.', 'e']).unwrap_or(digits.len())).rev().skip(2).step_by(3) {

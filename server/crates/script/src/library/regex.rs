@@ -179,12 +179,16 @@ fn check_replacement(regex: &JavaRegex, replacement: &str, groups: usize) -> Flo
 
 /// The matcher is unlocked while `replacement` runs, as a lambda reads its groups.
 fn replace(this: &Value, method: &str, replacement: &mut dyn FnMut() -> Flow<Value>) -> Flow<Value> {
-    let (text, mut out, mut done) = (Arc::clone(&matcher(this)?.text), String::new(), 0);
+    let text = Arc::clone(&matcher(this)?.text);
+    let mut out = String::new();
+    let mut done = 0;
     matcher(this)?.next = 0;
     while let Some((start, end)) = matcher(this).and_then(|mut matcher| matcher.find())? {
         push(&mut out, text.get(done..start).unwrap_or_default())?;
-        let (template, matcher) = (replacement()?, matcher(this)?);
-        let (template, groups) = (template.text()?, matcher.groups()?);
+        let template = replacement()?;
+        let matcher = matcher(this)?;
+        let template = template.text()?;
+        let groups = matcher.groups()?;
         let longest = (0..groups.len()).filter_map(|group| groups.get(group)).map(|(start, end)| end.saturating_sub(start)).max();
         budget::bytes(template.len() + template.matches('$').count() * longest.unwrap_or(0))?;
         check_replacement(&matcher.pattern.regex, template, groups.len())?;
@@ -198,8 +202,11 @@ fn replace(this: &Value, method: &str, replacement: &mut dyn FnMut() -> Flow<Val
 }
 
 fn split(call: &Call<'_, '_>) -> Flow<Vec<Value>> {
-    let (mut matcher, text, limit) = (Matcher::new(call.this, &call.args[0])?, call.text(0)?, call.int_or(1, 0)?);
-    let (mut parts, mut done) = (Vec::new(), 0);
+    let mut matcher = Matcher::new(call.this, &call.args[0])?;
+    let text = call.text(0)?;
+    let limit = call.int_or(1, 0)?;
+    let mut parts = Vec::new();
+    let mut done = 0;
     while (limit <= 0 || parts.len() + 1 < limit as usize)
         && let Some((start, end)) = matcher.find()?
     {

@@ -30,11 +30,13 @@ pub(super) const STATICS: Statics = &[
     ("score", "saturation/2", |call| Ok(saturation(call.double(0)?, call.double(1)?).into())),
     ("score", "sigmoid/3", |call| Ok(sigmoid(call.double(0)?, call.double(1)?, call.double(2)?).into())),
     ("score", "randomScore/1 randomScore/2", |call| {
-        let (seed, field) = (call.int(0)?, call.args.get(1).map(Value::text).transpose()?);
+        let seed = call.int(0)?;
+        let field = call.args.get(1).map(Value::text).transpose()?;
         Ok(call.machine.document.random_score(seed, field)?.into())
     }),
     ("score", "termFreq/2 totalTermFreq/2 sumTotalTermFreq/1", |call| {
-        let (field, term) = (call.text(0)?, call.args.get(1).map_or(Ok(""), Value::text)?);
+        let field = call.text(0)?;
+        let term = call.args.get(1).map_or(Ok(""), Value::text)?;
         Ok(call.machine.document.term_statistic(call.name, field, term)?)
     }),
     ("score", "decayNumericLinear/5 decayNumericExp/5 decayNumericGauss/5", |call| {

@@ -26,7 +26,8 @@ pub(super) const MEMBERS: Members = &[
         stream(element(call.this), sort(call.machine, call.this, call.args.first().unwrap_or(&Value::Null))?)
     }),
     (STREAM, "limit/1 skip/1", |call| {
-        let (items, count) = (call.this.elements()?, call.long(0)?);
+        let items = call.this.elements()?;
+        let count = call.long(0)?;
         let (head, tail) = items.split_at(usize::try_from(count).map_err(|_| fault!(IllegalArgument, "{count}"))?.min(items.len()));
         stream(element(call.this), if call.name == "limit" { head } else { tail }.to_vec())
     }),
@@ -84,7 +85,8 @@ pub(super) const STATICS: Statics = &[
         stream(named_element(call.class), call.args.iter().map(Value::elements).collect::<Flow<Vec<_>>>()?.concat())
     }),
     ("IntStream LongStream", "range/2 rangeClosed/2", |call| {
-        let (start, end) = (call.long(0)?, call.long(1)?.saturating_add((call.name == "rangeClosed").into()));
+        let start = call.long(0)?;
+        let end = call.long(1)?.saturating_add((call.name == "rangeClosed").into());
         // The stream is charged once it is made. This only checks that it will fit.
         let count = end.saturating_sub(start).max(0) as usize;
         budget::values(count).map(|()| budget::release(count))?;
@@ -125,7 +127,8 @@ pub(super) fn sum(element: Option<Primitive>, numbers: &[Value]) -> Flow<Value> 
         let total = numbers.iter().try_fold(0_i64, |total, number| number.long().map(|number| total.wrapping_add(number)))?;
         return Value::Long(total).to_primitive(whole, Cast::Explicit);
     }
-    let (mut total, mut excess) = (0.0_f64, 0.0);
+    let mut total = 0.0_f64;
+    let mut excess = 0.0;
     for number in numbers {
         let added = number.double()? - excess;
         let next = total + added;

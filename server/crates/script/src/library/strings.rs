@@ -18,19 +18,22 @@ pub(super) const MEMBERS: Members = &[
     (STRING, "contains/1", |call| Ok(this(call)?.contains(&*call.args[0].characters()?).into())),
     (STRING, "startsWith/1", |call| Ok(call.this.text()?.starts_with(call.text(0)?).into())),
     (STRING, "startsWith/2", |call| {
-        let (text, from) = (this(call)?, call.int(1)?);
+        let text = this(call)?;
+        let from = call.int(1)?;
         Ok((from >= 0 && text[byte_at(text, from)..].starts_with(call.text(0)?)).into())
     }),
     (STRING, "endsWith/1", |call| Ok(call.this.text()?.ends_with(call.text(0)?).into())),
     (STRING, "toLowerCase/0 toLowerCase/1 toUpperCase/0 toUpperCase/1", |call| locales::change_case(call, this(call)?)),
     (STRING, "regionMatches/4 regionMatches/5", |call| {
         let first = call.args.len() - 4;
-        let (ignores_case, count) = (first == 1 && call.args[0].boolean()?, call.int(first + 3)?.max(0));
+        let ignores_case = first == 1 && call.args[0].boolean()?;
+        let count = call.int(first + 3)?.max(0);
         let region = |text: &str, from: i32| {
             let region = &text[byte_range(text, from, from.saturating_add(count)).ok()?];
             Some(if ignores_case { region.to_uppercase().to_lowercase() } else { region.to_owned() })
         };
-        let (own, other) = (region(this(call)?, call.int(first)?), region(call.text(first + 1)?, call.int(first + 2)?));
+        let own = region(this(call)?, call.int(first)?);
+        let other = region(call.text(first + 1)?, call.int(first + 2)?);
         Ok((own.is_some() && own == other).into())
     }),
     (STRING, "trim/0", |call| Value::new_text(this(call)?.trim_matches(|letter| letter <= ' '))),
@@ -41,12 +44,15 @@ pub(super) const MEMBERS: Members = &[
     }),
     (STRING, "compareToIgnoreCase/1", |call| Ok(compare_text(&this(call)?.to_lowercase(), &call.text(0)?.to_lowercase()).into())),
     (STRING, "replace/2", |call| {
-        let (text, old, new) = (this(call)?, call.text(0)?, call.text(1)?);
+        let text = this(call)?;
+        let old = call.text(0)?;
+        let new = call.text(1)?;
         budget::bytes(text.matches(old).count().saturating_mul(new.len()))?;
         Value::new_text(&text.replace(old, new))
     }),
     (STRING, "splitOnToken/1 splitOnToken/2", |call| {
-        let (token, limit) = (call.text(0)?, usize::try_from(call.int_or(1, 0)?).ok().filter(|limit| *limit > 0));
+        let token = call.text(0)?;
+        let limit = usize::try_from(call.int_or(1, 0)?).ok().filter(|limit| *limit > 0);
         let parts = this(call)?.splitn(if token.is_empty() { 1 } else { limit.unwrap_or(usize::MAX) }, token);
         ListKind::Array(None).of(parts.map(Value::new_text).collect::<Flow<_>>()?)
     }),
@@ -76,7 +82,8 @@ pub(super) const MEMBERS: Members = &[
         splice(call.this, call.int(0)?, call.int(0)? + 1, &call.args.get(1).map_or(Ok(String::new()), Value::string)?)
     }),
     (BUILDER, "setLength/1", |call| {
-        let (old, new) = (length(&builder(call.this)?.lock())? as i32, call.int(0)?);
+        let old = length(&builder(call.this)?.lock())? as i32;
+        let new = call.int(0)?;
         let padding = new.saturating_sub(old).max(0) as usize;
         budget::bytes(padding)?;
         super::void(splice(call.this, old.min(new), old, &"\0".repeat(padding)))
@@ -89,7 +96,8 @@ pub(super) const STATICS: Statics = &[
     ("String", "valueOf/1", |call| Ok(call.args[0].string()?.into())),
     ("String", "copyValueOf/1 copyValueOf/3", |call| {
         let units = call.args[0].elements()?.iter().map(|unit| unit.int().map(|unit| unit as u16)).collect::<Flow<Vec<_>>>()?;
-        let (text, from) = (String::from_utf16_lossy(&units), call.int_or(1, 0)?);
+        let text = String::from_utf16_lossy(&units);
+        let from = call.int_or(1, 0)?;
         Value::new_text(&text[byte_range(&text, from, from.saturating_add(call.int_or(2, units.len() as i32)?))?])
     }),
     ("String", "join/2", |call| Ok(join(&call.args[1].elements()?, call.text(0)?)?.into())),
@@ -150,7 +158,8 @@ fn substring(text: &str, call: &Call<'_, '_>) -> Flow<Value> {
 }
 
 fn char_at(text: &str, index: i32) -> Flow<Value> {
-    let (length, at) = (length(text)?, index as usize);
+    let length = length(text)?;
+    let at = index as usize;
     let unit = if length == text.len() { text.as_bytes().get(at).copied().map(u16::from) } else { text.encode_utf16().nth(at) };
     unit.map(Value::Char).ok_or_else(|| fault!(StringIndexOutOfBounds, "Index {index} out of bounds for length {length}"))
 }

@@ -33,7 +33,8 @@ pub(super) const MEMBERS: Members = &[
         Value::new_text(&call.this.field(0)?.text()?[start..end])
     }),
     (TOKENIZER, "countTokens/0", |call| {
-        let (mut from, mut count) = (call.this.field(1)?.int()? as usize, 0);
+        let mut from = call.this.field(1)?.int()? as usize;
+        let mut count = 0;
         while let Some((_, end)) = next_token(call, from)? {
             (from, count) = (end, count + 1);
         }
@@ -65,8 +66,11 @@ fn joined(joiner: &Value) -> Flow<String> {
 
 /// The bytes of the first token from a byte on.
 fn next_token(call: &Call<'_, '_>, from: usize) -> Flow<Option<(usize, usize)>> {
-    let (text, delimiters, keeps_delimiters) = (call.this.field(0)?, call.this.field(2)?, call.this.field(3)?.boolean()?);
-    let (text, delimiters) = (text.text()?, delimiters.text()?);
+    let text = call.this.field(0)?;
+    let delimiters = call.this.field(2)?;
+    let keeps_delimiters = call.this.field(3)?.boolean()?;
+    let text = text.text()?;
+    let delimiters = delimiters.text()?;
     let mut start = None;
     for (at, letter) in text.get(from..).unwrap_or_default().char_indices() {
         budget::steps(1 + delimiters.len() / 16)?;

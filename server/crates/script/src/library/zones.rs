@@ -85,7 +85,8 @@ fn now(zone: Zone) -> Time {
 
 /// The argument, an instant or a local time, in the receiver.
 fn moment(call: &Call<'_, '_>) -> Flow<Time> {
-    let (time, zone) = (time(&call.args[0])?, zone(call.this)?);
+    let time = time(&call.args[0])?;
+    let zone = zone(call.this)?;
     if time.kind == TimeKind::LocalDateTime { Time::of_local(TimeKind::Zoned, time.local()?, zone) } else { Ok(time.in_zone(zone)) }
 }
 
@@ -99,7 +100,8 @@ pub(super) fn offset_seconds(time: Time) -> Flow<i32> {
 
 /// The offset without daylight saving: the present one, or else the last one that had none.
 fn standard_seconds(time: Time) -> Flow<i32> {
-    let (rules, at) = (time.zone.rules(), Timestamp::from_second(time.seconds)?);
+    let rules = time.zone.rules();
+    let at = Timestamp::from_second(time.seconds)?;
     let present = rules.to_offset_info(at);
     let earlier = if present.dst().is_dst() { rules.preceding(at).find(|transition| !transition.dst().is_dst()) } else { None };
     Ok(earlier.map_or(present.offset(), |transition| transition.offset()).seconds())

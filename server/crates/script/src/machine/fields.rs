@@ -94,7 +94,8 @@ impl Machine<'_> {
     }
 
     pub(super) fn vector_function(&mut self, function: &str, field: &Field, arguments: &[Expression]) -> Flow<Value> {
-        let (query, slot) = (self.evaluate(&arguments[0])?, self.slot(field)?);
+        let query = self.evaluate(&arguments[0])?;
+        let slot = self.slot(field)?;
         let squared_length = arguments.get(1).map(|length| self.evaluate(length)?.double()).transpose()?;
         let vector = self.document.vector(slot).ok_or_else(List::no_doc_value)?;
         vectors::apply(function, self.state.memos.vector.floats(query)?, vector, squared_length).map(Value::Float)

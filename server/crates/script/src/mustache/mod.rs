@@ -94,7 +94,8 @@ impl Template {
 
     /// Returns the names that the template looks up, so that a caller can leave other parameters out.
     pub fn names(&self) -> Vec<&str> {
-        let (mut names, mut pending) = (Vec::new(), Vec::from_iter(&self.parts));
+        let mut names = Vec::new();
+        let mut pending = Vec::from_iter(&self.parts);
         while let Some(part) = pending.pop() {
             match part {
                 Part::Text(_) => {}

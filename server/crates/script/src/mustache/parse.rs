@@ -32,7 +32,8 @@ impl<'a> Parser<'a> {
             }
             let tag = self.tag()?;
             let mut letters = tag.chars();
-            let (sigil, name) = (letters.next().ok_or_else(|| self.error("Empty mustache"))?, letters.as_str().trim());
+            let sigil = letters.next().ok_or_else(|| self.error("Empty mustache"))?;
+            let name = letters.as_str().trim();
             match sigil {
                 '!' => {}
                 '=' => self.set_delimiters(name)?,
@@ -41,7 +42,8 @@ impl<'a> Parser<'a> {
                 '$' => parts.extend(self.parts(Some(name), depth + 1)?),
                 '/' if section == Some(name) => return Ok(parts),
                 '/' => {
-                    let (open, line) = (section.unwrap_or("null"), self.line());
+                    let open = section.unwrap_or("null");
+                    let line = self.line();
                     return Err(self.error(&format!("Mismatched start/end tags: {open} != {name} in query-template:{line}")));
                 }
                 '>' | '<' => return Err(self.error(&format!("Cannot include '{name}' because partials are not supported"))),

@@ -148,7 +148,8 @@ pub(crate) fn compare_text(a: &str, b: &str) -> i32 {
 
 /// Returns the positions `0..length` in stable order. The standard sorts cannot fail, and may panic on a script's inconsistent order.
 pub(crate) fn sorted(length: usize, is_greater: &mut dyn FnMut(usize, usize) -> Flow<bool>) -> Flow<Vec<usize>> {
-    let (mut runs, mut merged): (Vec<usize>, _) = ((0..length).collect(), Vec::with_capacity(length));
+    let mut runs: Vec<usize> = (0..length).collect();
+    let mut merged = Vec::with_capacity(length);
     let mut width = 1;
     while width < length {
         budget::steps(length)?;

@@ -198,13 +198,15 @@ impl Time {
 
     /// Java's `compareTo`, which is often the difference of the first field that differs, and tells zones apart.
     pub(super) fn compare_to(self, other: Time) -> Flow<i32> {
-        let (seconds, nanos) = (self.seconds.cmp(&other.seconds) as i32, self.nanos - other.nanos);
+        let seconds = self.seconds.cmp(&other.seconds) as i32;
+        let nanos = self.nanos - other.nanos;
         let differences = match self.kind {
             TimeKind::Instant | TimeKind::Duration => vec![seconds, nanos],
             TimeKind::Date | TimeKind::LocalTime => vec![seconds, nanos.signum()],
             TimeKind::Zoned if seconds != 0 || self.zone == other.zone => vec![seconds, nanos],
             _ => {
-                let (a, b) = (self.local()?, other.local()?);
+                let a = self.local()?;
+                let b = other.local()?;
                 let date = [i32::from(a.year() - b.year()), i32::from(a.month() - b.month()), i32::from(a.day() - b.day())];
                 let rest = [a.time().cmp(&b.time()) as i32, super::compare_text(&self.zone.id(), &other.zone.id())];
                 (self.kind == TimeKind::Zoned).then_some(nanos).into_iter().chain(date).chain(rest).collect()
@@ -220,7 +222,8 @@ impl Time {
         }
         let local = self.local()?;
         let digits = [(NANOS, 0), (1_000_000, 3), (1_000, 6)].into_iter().find(|(unit, _)| i64::from(self.nanos) % unit == 0);
-        let (date, full) = (local.date(), format!("{:.*}", digits.map_or(9, |(_, digits)| digits), local.time()));
+        let date = local.date();
+        let full = format!("{:.*}", digits.map_or(9, |(_, digits)| digits), local.time());
         let short = full.strip_suffix(":00").unwrap_or(&full);
         Ok(match self.kind {
             TimeKind::Zoned => format!("{date}T{short}{}{}", self.offset_zone()?.id(), self.zone.suffix()),
@@ -236,8 +239,10 @@ impl Time {
     }
 
     fn duration_text(self) -> String {
-        let (sign, size) = (if self.seconds < 0 { "-" } else { "" }, self.total_nanos().abs());
-        let (seconds, nanos) = (size / i128::from(NANOS), size % i128::from(NANOS));
+        let sign = if self.seconds < 0 { "-" } else { "" };
+        let size = self.total_nanos().abs();
+        let seconds = size / i128::from(NANOS);
+        let nanos = size % i128::from(NANOS);
         let rest = format!("{}.{nanos:09}", seconds % 60).trim_end_matches('0').trim_end_matches('.').to_owned();
         let parts = [((seconds / 3_600).to_string(), 'H'), ((seconds / 60 % 60).to_string(), 'M'), (rest, 'S')];
         let parts: Vec<_> = parts.iter().filter(|(count, _)| count != "0").map(|(count, unit)| format!("{sign}{count}{unit}")).collect();

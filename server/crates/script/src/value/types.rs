@@ -335,7 +335,8 @@ impl Value {
         if !source.is_some_and(|source| source.casts_to(target, cast)) {
             return Err(self.cannot_cast(Type::Primitive(target), cast));
         }
-        let (long, double) = (self.as_i64().unwrap_or(0), self.as_f64().unwrap_or(0.0));
+        let long = self.as_i64().unwrap_or(0);
+        let double = self.as_f64().unwrap_or(0.0);
         // A fraction saturates at the bounds of `int`; an integer wraps.
         let int = if source >= Some(Primitive::Float) { double as i32 } else { long as i32 };
         Ok(match target {

@@ -27,7 +27,8 @@ fn parts(names: &IndexNames) -> Vec<(Kind, &str)> {
     if names.names.iter().all(|name| name == "_all") {
         return vec![(Kind::Wildcard, "*")];
     }
-    let (mut parts, mut wildcard_seen) = (Vec::new(), false);
+    let mut parts = Vec::new();
+    let mut wildcard_seen = false;
     for part in &names.names {
         let kind = match part {
             _ if part.contains(':') => Kind::Remote,

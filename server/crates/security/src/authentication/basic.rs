@@ -202,7 +202,8 @@ impl Authenticator {
         basic: &Basic,
         turn: &Turn,
     ) -> Result<Result<Proof, Miss>, Rejection> {
-        let (mut is_known, mut is_down) = (false, false);
+        let mut is_known = false;
+        let mut is_down = false;
         for (position, domain) in compiled.config.domains.iter().enumerate() {
             let Method::Basic(backend) = &domain.method else { continue };
             let source = match backend {
@@ -233,7 +234,8 @@ impl Authenticator {
     /// Returns the user's hash, and a new hash if it needs rehashing. Returns an empty list if the password is wrong.
     async fn matching_hashes(&self, compiled: &Compiled, basic: &Basic, turn: &Turn) -> Result<Vec<String>, Rejection> {
         let hash = compiled.document.users.get(&basic.name).filter(|user| !user.is_disabled()).map(|user| user.hash.clone());
-        let (password, decoys) = (basic.password.clone(), compiled.decoys.clone());
+        let password = basic.password.clone();
+        let decoys = compiled.decoys.clone();
         let work = move || {
             let is_right = passwords::verify_at_constant_cost(&password, hash.as_deref(), &decoys);
             if !is_right {

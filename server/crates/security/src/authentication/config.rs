@@ -222,7 +222,8 @@ impl SignInConfig {
     }
 
     fn method(&self, domain: Section<'_>, folder: &Path) -> Result<Method, String> {
-        let (kind, config) = (domain.text("http_authenticator.type").unwrap_or_default(), domain.get("http_authenticator.config"));
+        let kind = domain.text("http_authenticator.type").unwrap_or_default();
+        let config = domain.get("http_authenticator.config");
         match (kind, domain.text("authentication_backend.type").unwrap_or("internal")) {
             ("basic", "internal" | "intern") => Ok(Method::Basic(Backend::Internal)),
             ("basic", "ldap" | "ldap2") => {
@@ -353,7 +354,8 @@ impl Authorities {
             Self::System => Ok(None),
             Self::Text(text) => Ok(Some(text.clone().into_bytes())),
             Self::File(path) => {
-                let (target, path) = (path.display().to_string(), path.clone());
+                let target = path.display().to_string();
+                let path = path.clone();
                 outside::read_files(&target, move || Ok(Some(fs::read(&path)?))).await
             }
         }

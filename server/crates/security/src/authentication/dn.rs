@@ -2,7 +2,9 @@
 
 /// Splits a name into its attributes, with lowercase types and unescaped values.
 fn attributes(dn: &str) -> Vec<(String, String)> {
-    let (mut parts, mut part, mut bytes) = (Vec::new(), Vec::new(), dn.bytes().peekable());
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
+    let mut bytes = dn.bytes().peekable();
     let hex = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
     while let Some(byte) = bytes.next() {
         match byte {

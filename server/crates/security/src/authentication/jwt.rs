@@ -267,7 +267,8 @@ mod tests {
     async fn a_public_key_is_not_a_shared_secret() {
         let pair = Ed25519KeyPair::from_seed_unchecked(&[1; 32]).unwrap();
         let der = [b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00".as_slice(), pair.public_key().as_ref()].concat();
-        let (bare, claims) = (STANDARD.encode(&der), json!({"sub": "ann"}));
+        let bare = STANDARD.encode(&der);
+        let claims = json!({"sub": "ann"});
         for key in [format!("-----BEGIN PUBLIC KEY-----\n{bare}\n-----END PUBLIC KEY-----\n"), bare.clone()] {
             let issuer = Issuer::parse(Section(&json!({"signing_key": key})), Path::new("")).unwrap();
             assert!(issuer.user(&token("EdDSA", &claims, |message| pair.sign(message).as_ref().to_vec())).await.is_ok());

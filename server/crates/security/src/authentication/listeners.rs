@@ -115,7 +115,8 @@ mod tests {
         let mut listeners = Listeners::default();
         let config = serde_json::json!({"type": "ip", "allowed_tries": 2, "time_window_seconds": 10, "block_expiry_seconds": 5});
         listeners.add(Section(&config)).unwrap();
-        let (listener, start) = (&listeners.by_address[0], clock::now());
+        let listener = &listeners.by_address[0];
+        let start = clock::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         listener.count("a", at(0));
         listener.count("a", at(11));

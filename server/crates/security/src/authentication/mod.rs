@@ -252,7 +252,8 @@ impl Authenticator {
     /// Whether this request is the user's first from its address in a [`SESSION`].
     fn begins_session(&self, user: &User, domain: &str) -> bool {
         let key = self.session_hasher.hash_one((&user.name, user.address, domain, user.attributes.get(crate::audit::IMPERSONATED_BY)));
-        let (now, mut sessions) = (clock::now(), self.sessions.lock());
+        let now = clock::now();
+        let mut sessions = self.sessions.lock();
         let begins = sessions.get(&key).is_none_or(|since| now.saturating_duration_since(*since) >= SESSION);
         if begins {
             sessions.put(key, now);

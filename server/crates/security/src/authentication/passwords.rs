@@ -163,7 +163,8 @@ pub fn check_new(settings: &Settings, user: &str, password: &str) -> Result<(), 
     {
         return Err(RESTAPI_PASSWORD_MESSAGE.explicit(settings).unwrap_or_else(|| "Password does not match minimum criteria".into()));
     }
-    let (lower, user) = (password.to_lowercase(), user.to_lowercase());
+    let lower = password.to_lowercase();
+    let user = user.to_lowercase();
     if user.chars().count() >= 4 && lower.contains(&user) && lower.replace(&user, "").chars().count() < 8 {
         return Err("Password is similar to user name".into());
     }

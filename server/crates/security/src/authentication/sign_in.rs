@@ -63,7 +63,8 @@ impl Authenticator {
         let compiled = state.security.as_ref().map(|document| self.compiled(document));
         let peer = request.peer().map(|peer| peer.to_canonical());
         let forwarded = compiled.as_ref().and_then(|compiled| compiled.config.proxies.as_ref()?.client(peer?, request));
-        let (line, address) = (request.line(), forwarded.or(peer));
+        let line = request.line();
+        let address = forwarded.or(peer);
         if !request.headers_below(FORBIDDEN_HEADERS).is_empty() {
             audit::bad_headers(&state, line, address);
             return Err(Rejection::Forbidden(format!("Illegal parameter in http or transport request found: {FORBIDDEN_HEADERS}*")));

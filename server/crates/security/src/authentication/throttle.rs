@@ -176,7 +176,8 @@ mod tests {
 
     #[tokio::test]
     async fn disconnecting_does_not_end_the_delay_and_other_clients_are_not_delayed() {
-        let (throttle, tasks) = (Throttle::new(Duration::from_secs(5)), Tasks::new());
+        let throttle = Throttle::new(Duration::from_secs(5));
+        let tasks = Tasks::new();
         let address = |text: &str| text.parse::<IpAddr>().ok();
         let turn = throttle.turn(address("2001:db8::1"), "admin").await.unwrap();
         *turn.source.failures.lock() = (10_000, clock::now());

@@ -119,7 +119,9 @@ struct Slot<'a> {
 
 /// Inside a JSON string, a value is escaped. Elsewhere it must be a list of scalars, or it is quoted as one string.
 fn substitute(template: &str, value_of: &mut dyn FnMut(Slot<'_>) -> Result<String, String>) -> Result<String, String> {
-    let (mut filled, mut in_string, mut escaped) = (String::new(), false, false);
+    let mut filled = String::new();
+    let mut in_string = false;
+    let mut escaped = false;
     for (number, piece) in pieces(template).into_iter().enumerate() {
         match piece {
             Piece::Text(text) => {
@@ -162,7 +164,8 @@ mod tests {
 
     #[test]
     fn a_value_cannot_change_the_shape_of_a_query() {
-        let (inside, outside) = (r#"{"term":{"a\"":"x-${v}"}}"#, r#"{"terms":{"a":[${v}]}}"#);
+        let inside = r#"{"term":{"a\"":"x-${v}"}}"#;
+        let outside = r#"{"terms":{"a":[${v}]}}"#;
         for (template, value, expected) in [
             (inside, r#""}},{"match_all":{"#, json!({"term": {"a\"": "x-\"}},{\"match_all\":{"}})),
             (inside, "\\", json!({"term": {"a\"": "x-\\"}})),

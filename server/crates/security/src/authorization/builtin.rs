@@ -185,7 +185,8 @@ fn build_roles(roles: &[BuiltinRole], flags: &Flags) -> BTreeMap<String, Role> {
     let role = |&(name, cluster, indices): &BuiltinRole| {
         let index_permissions = indices.iter().map(permission).collect();
         let all_tenants = (name == "all_access").then(|| json!({"tenant_patterns": ["*"], "allowed_actions": ["kibana_all_write"]}));
-        let (cluster_permissions, tenant_permissions) = (listed(cluster), all_tenants.into_iter().collect());
+        let cluster_permissions = listed(cluster);
+        let tenant_permissions = all_tenants.into_iter().collect();
         (name.to_owned(), Role { cluster_permissions, index_permissions, tenant_permissions, description: None, flags: flags.clone() })
     };
     roles.iter().map(role).collect()

@@ -1,7 +1,7 @@
 //! One version of the security document, with its action groups expanded and its patterns parsed.
 
 use super::attributes::Attributes;
-use super::builtin::{PROMOTE, DRILL_ACTION, builtin_action_groups, builtin_roles, default_roles};
+use super::builtin::{DRILL_ACTION, PROMOTE, builtin_action_groups, builtin_roles, default_roles};
 use super::grants::{Grant, Grants, Options};
 use super::pattern::{Pattern, Patterns};
 use super::tenants::{self, TenantPermission, Tenants};
@@ -177,7 +177,8 @@ fn is_personal(pattern: &str) -> bool {
 
 impl Entry {
     fn grant(&self, attributes: Attributes<'_>) -> Grant {
-        let (mut indices, mut lacking) = (self.fixed.clone(), None);
+        let mut indices = self.fixed.clone();
+        let mut lacking = None;
         for template in self.source.index_patterns.iter().filter(|pattern| is_personal(pattern)) {
             match attributes.index_pattern(template) {
                 Ok(pattern) => indices.0.extend(pattern),
@@ -222,7 +223,9 @@ fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
 
 /// Expands action groups into their actions. Groups may refer to each other cyclically.
 fn actions_of<'a>(document: &'a SecurityDocument, names: &'a [String]) -> Vec<&'a String> {
-    let (mut waiting, mut seen, mut actions) = (names.iter().collect::<Vec<_>>(), BTreeSet::new(), Vec::new());
+    let mut waiting = names.iter().collect::<Vec<_>>();
+    let mut seen = BTreeSet::new();
+    let mut actions = Vec::new();
     while let Some(name) = waiting.pop() {
         if !seen.insert(name) {
             continue;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use tandem_common::security::{DlsQuery, Restrictions};
 use tandem_common::settings::catalogue::RULES_OF;
 use tandem_common::{Error, Result, log, pattern};
-use tandem_state::index_names::write_index;
 use tandem_state::drills::{DEFAULT_PREFIX, is_under, unprefixed};
+use tandem_state::index_names::write_index;
 use tandem_state::security::{CopySource, IndexPermission};
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::streams::split_backing_name;
@@ -337,7 +337,8 @@ impl Grants {
                 dls.push(query.clone().map_err(|why| self.unevaluated(&why))?);
             }
         }
-        let (mut fls, mut masked_fields) = (merged(|source| &source.fls), merged(|source| &source.masked_fields));
+        let mut fls = merged(|source| &source.fls);
+        let mut masked_fields = merged(|source| &source.masked_fields);
         let algorithm = &self.options.mask_algorithm;
         for mask in masked_fields.iter_mut().filter(|mask| !algorithm.is_empty() && !mask.contains("::")) {
             *mask = format!("{mask}::{algorithm}");

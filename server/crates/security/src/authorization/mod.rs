@@ -52,7 +52,8 @@ struct Cache {
 impl Authorizer {
     /// Returns what a user may do now. Without a security document only the built-in roles exist.
     pub fn grants(&self, state: &ClusterState, settings: &Settings, user: &User) -> Arc<Grants> {
-        let (document, is_expired) = (state.security.as_ref(), has_expired(state, user));
+        let document = state.security.as_ref();
+        let is_expired = has_expired(state, user);
         let compiled = {
             let mut cache = self.cache.lock();
             cache.take_if(|cache| !cache.compiled.is_of(document));

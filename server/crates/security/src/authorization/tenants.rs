@@ -69,12 +69,14 @@ pub struct Tenants {
 impl Tenants {
     /// Returns `None` if tenants are off, or do not apply to the user, who is Dashboards itself.
     pub(super) fn of(document: &SecurityDocument, attributes: Attributes<'_>, permissions: &[&TenantPermission]) -> Option<Self> {
-        let (tenancy, user) = (Tenancy::of(&document.config), attributes.user);
+        let tenancy = Tenancy::of(&document.config);
+        let user = attributes.user;
         let is_person = matches!(user.kind, UserKind::Mapped | UserKind::Admin);
         if !tenancy.is_on() || (is_person && user.name == tenancy.server_user()) {
             return None;
         }
-        let (index, mut by_name) = (tenancy.index(), permitted(document, attributes, permissions));
+        let index = tenancy.index();
+        let mut by_name = permitted(document, attributes, permissions);
         // Tokens and clusters have no tenant permissions, so their index permissions alone decide about the global tenant.
         if !is_person || attributes.roles.contains(DASHBOARDS_ROLE) {
             by_name.entry(GLOBAL_TENANT.to_owned()).or_insert(true);

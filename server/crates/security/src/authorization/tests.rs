@@ -216,8 +216,11 @@ fn a_token_gets_no_more_of_a_branch_than_its_creator_has() {
 
 #[test]
 fn grants_are_cached_until_the_document_changes() {
-    let (authorizer, settings, user) = (Authorizer::default(), Settings::new(), User::default());
-    let (before, after) = (state_with(&json!({}), &[]), state_with(&json!({"role_mappings": {"readall": {"users": ["*"]}}}), &[]));
+    let authorizer = Authorizer::default();
+    let settings = Settings::new();
+    let user = User::default();
+    let before = state_with(&json!({}), &[]);
+    let after = state_with(&json!({"role_mappings": {"readall": {"users": ["*"]}}}), &[]);
     let first = authorizer.grants(&before, &settings, &user);
     assert!(Arc::ptr_eq(&first, &authorizer.grants(&before, &settings, &user)) && !first.allows_somewhere(SEARCH));
     assert!(authorizer.grants(&after, &settings, &user).allows_somewhere(SEARCH));

@@ -20,13 +20,15 @@ impl Rebuild {
 
     /// Returns the next documents in the order of the segments, each with its origin; none at the end. Blocking.
     pub(super) fn next_batch(&mut self, present: &ShardSearcher) -> Result<Vec<(DeltaDocument, Option<i64>)>> {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while let Some(segment) = present.searcher.segment_readers().get(self.next.segment_ord as usize) {
             let column = |field| {
                 let column = segment.fast_fields().i64(present.name(field));
                 column.map_err(|error| Error::internal(format!("cannot read the index: {error}")))
             };
-            let (seq_nos, versions) = (column(present.schema.seq_no())?, column(present.schema.version())?);
+            let seq_nos = column(present.schema.seq_no())?;
+            let versions = column(present.schema.version())?;
             while self.next.doc_id < segment.max_doc() {
                 if bytes >= ANSWER_BYTES {
                     return Ok(batch);

@@ -65,7 +65,8 @@ impl SavedFile {
     /// Adds a line.
     pub(super) fn add(&mut self, reason: Reason, document: &DeltaDocument, created: bool) -> Result<()> {
         let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
-        let (routing, fork) = (routing.as_deref(), self.fork.clone());
+        let routing = routing.as_deref();
+        let fork = self.fork.clone();
         let line = Line { reason, id, routing, seq_no: seq_no.0, op_term: op_term.0, version: *version, fork, created };
         self.add_line(&line, Some(&source[..]))
     }
@@ -77,7 +78,8 @@ impl SavedFile {
             LoggedKind::Delete => (Reason::DroppedDelete, None),
         };
         let LoggedOperation { id, routing, seq_no, op_term, version, .. } = operation;
-        let (routing, fork) = (routing.as_deref(), self.fork.clone());
+        let routing = routing.as_deref();
+        let fork = self.fork.clone();
         self.add_line(&Line { reason, id, routing, seq_no: seq_no.0, op_term: op_term.0, version: *version, fork, created: false }, source)
     }
 

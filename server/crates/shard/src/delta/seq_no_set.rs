@@ -101,7 +101,9 @@ impl SeqNoSet {
     /// # Errors
     /// [`Error::IllegalArgument`] if the input is malformed or has a sequence number above `highest`.
     pub fn decode(mut bytes: &[u8], highest: SeqNo) -> Result<SeqNoSet> {
-        let (mut set, mut blocks, highest) = (RoaringTreemap::new(), BTreeSet::new(), u64::try_from(highest.0).ok());
+        let mut set = RoaringTreemap::new();
+        let mut blocks = BTreeSet::new();
+        let highest = u64::try_from(highest.0).ok();
         while !bytes.is_empty() {
             let (header, rest) = bytes.split_at_checked(BLOCK_HEADER).ok_or_else(|| damaged("a block is cut off"))?;
             let (block, header) = header.split_first_chunk::<8>().ok_or_else(|| damaged("no block number"))?;
@@ -144,7 +146,8 @@ fn bitmap_of(offsets: &[u64]) -> Vec<u8> {
 
 /// Encodes them as the lengths of the alternating runs of absent and present numbers, in variable-length integers.
 fn runs_of(offsets: &[u64]) -> Vec<u8> {
-    let (mut runs, mut end) = (Vec::new(), 0);
+    let mut runs = Vec::new();
+    let mut end = 0;
     for run in offsets.chunk_by(|one, next| one + 1 == *next) {
         put_number(&mut runs, run[0] - end);
         put_number(&mut runs, run.len() as u64);
@@ -179,7 +182,8 @@ fn take_number(bytes: &mut &[u8]) -> Option<u64> {
 
 /// Adds the runs of the block that begins at `first`; `None` unless they fill it exactly.
 fn insert_runs(set: &mut RoaringTreemap, first: u64, mut runs: &[u8]) -> Option<()> {
-    let (mut present, mut at) = (false, 0);
+    let mut present = false;
+    let mut at = 0;
     while !runs.is_empty() {
         let end = at + take_number(&mut runs)?;
         if end > BLOCK_LENGTH {
@@ -211,7 +215,9 @@ mod tests {
     }
 
     fn decoded(set: &SeqNoSet, bytes_max: usize) -> (SeqNoSet, usize) {
-        let (mut whole, mut total, mut from) = (SeqNoSet::default(), 0, Some(SeqNo(0)));
+        let mut whole = SeqNoSet::default();
+        let mut total = 0;
+        let mut from = Some(SeqNo(0));
         while let Some(start) = from {
             let (bytes, next) = set.encode(start, bytes_max);
             total += bytes.len();

@@ -26,7 +26,8 @@ pub struct DeltaSource {
 
 /// Takes the next page of an ordered list: at least one item, and at most about one message.
 fn page<T, U>(items: &[T], bytes: impl Fn(&U) -> usize, read: impl Fn(&T) -> Result<U>) -> Result<(Vec<U>, Option<&T>)> {
-    let (mut taken, mut total) = (Vec::new(), 0);
+    let mut taken = Vec::new();
+    let mut total = 0;
     for item in items {
         if total >= ANSWER_BYTES {
             return Ok((taken, Some(item)));
@@ -181,7 +182,8 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn begin_delta(&self, request: DeltaRequest) -> Result<Arc<DeltaSource>> {
         let inner = self.inner.clone();
-        let (lease, whole_log) = (request.lease.clone(), request.whole_log);
+        let lease = request.lease.clone();
+        let whole_log = request.whole_log;
         let kept_from = (whole_log && !request.is_replica).then(|| inner.keep_history_from(self.history().lowest_retained));
         self.refresh().await?;
         // Take the lease first, so that it covers the state that is pinned next. An existing lease with this name advances to the pin,

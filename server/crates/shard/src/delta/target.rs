@@ -175,7 +175,8 @@ impl Work {
     /// Fills `live`, `above`, `deleted` and `created_ids` from this copy's index and translog.
     fn scan_local_state(&mut self, inner: &Inner) -> Result<()> {
         let shared = self.begin.shared;
-        let (live, above) = (&mut self.live, &mut self.above);
+        let live = &mut self.live;
+        let above = &mut self.above;
         self.present.visit_live(ALL_OPERATIONS, |seq_no, address| {
             if seq_no <= shared {
                 live.insert(seq_no)
@@ -240,7 +241,8 @@ impl Work {
     /// Adds some of the documents that stay to a generation that has begun empty. Returns whether there were any.
     fn add_kept(&mut self) -> Result<bool> {
         let Some(rebuild) = &mut self.rebuild else { return Ok(false) };
-        let (batch, version) = (rebuild.next_batch(&self.present)?, self.begin.mapping_version);
+        let batch = rebuild.next_batch(&self.present)?;
+        let version = self.begin.mapping_version;
         let records: Vec<_> = batch.iter().map(|(document, origin)| Record::of_document(document, version, *origin)).collect();
         self.insert_records(&records)?;
         Ok(!records.is_empty())
@@ -350,7 +352,8 @@ impl Inner {
             sequencer.role = Role::Inactive;
         }
         self.flush_all().await?;
-        let (end, global) = (self.log.max_seq_no(), self.global());
+        let end = self.log.max_seq_no();
+        let global = self.global();
         if global < end {
             let reason = format!("{} holds operations up to [{end}] that are not committed above [{global}]", self.shard);
             return Err(Error::ShardNotReady { reason });
@@ -373,7 +376,8 @@ impl IndexShard {
     pub async fn request_delta(&self, lease: &str, lease_source: &str) -> Result<super::DeltaRequest> {
         let max_seq_no = self.inner.settle().await?;
         let lineage = self.inner.log.lineage();
-        let (lease, lease_source) = (lease.to_owned(), lease_source.to_owned());
+        let lease = lease.to_owned();
+        let lease_source = lease_source.to_owned();
         Ok(super::DeltaRequest { lineage, max_seq_no, lease, lease_source, whole_log: false, is_replica: false })
     }
 

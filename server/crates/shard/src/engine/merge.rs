@@ -265,7 +265,8 @@ mod tests {
     fn load(count: u32, documents: u32, check: impl Fn(&[SegmentMeta])) -> (Vec<SegmentMeta>, u64) {
         let (index, mut policy) = policy();
         let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
-        let (mut segments, mut rewritten) = (Vec::new(), 0);
+        let mut segments = Vec::new();
+        let mut rewritten = 0;
         for _ in 0..count {
             segments.push(segment(documents));
             while let Some(chosen) = policy.due(&segments).pop() {

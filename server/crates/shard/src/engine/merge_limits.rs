@@ -47,7 +47,9 @@ struct Note {
 
 impl MergeLimits {
     pub(super) fn new(shard: &ShardId, folder: &Path, index: &Index) -> Self {
-        let (shard, folder, index) = (shard.clone(), folder.to_owned(), index.clone());
+        let shard = shard.clone();
+        let folder = folder.to_owned();
+        let index = index.clone();
         Self { shard, folder, index, values_max: VALUES_MAX, bytes_max: u64::MAX, notes: HashMap::new() }
     }
 

@@ -154,7 +154,8 @@ mod tests {
         let closed = gate.lock();
         let (report, reports) = mpsc::channel();
         for class in [MergeClass::Medium, MergeClass::Large, MergeClass::Forced].repeat(3) {
-            let (gate, report) = (Arc::clone(&gate), report.clone());
+            let gate = Arc::clone(&gate);
+            let report = report.clone();
             threads.submit(class, move || {
                 drop(gate.lock());
                 report.send(class).unwrap();

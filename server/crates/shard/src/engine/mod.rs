@@ -353,7 +353,8 @@ impl Engine {
 
     /// A searcher on the last commit that was refreshed.
     pub(crate) fn searcher(&self) -> ShardSearcher {
-        let (shard, schema) = (self.shard.clone(), self.schema.clone());
+        let shard = self.shard.clone();
+        let schema = self.schema.clone();
         let kept = (self.analysis.clone(), self.views.clone());
         ShardSearcher::new(shard, self.reader.searcher(), schema, self.applied, kept)
     }

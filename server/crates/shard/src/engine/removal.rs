@@ -36,7 +36,9 @@ impl Engine {
         }
 
         let searcher = self.reader.searcher();
-        let (index, schema, views) = (&self.index, &*self.schema, &*self.views);
+        let index = &self.index;
+        let schema = &*self.schema;
+        let views = &*self.views;
         let in_segment = |segment: &SegmentMeta| match searcher.segment_readers().iter().find(|reader| reader.segment_id() == segment.id())
         {
             Some(reader) => removal.documents(reader, schema, views),

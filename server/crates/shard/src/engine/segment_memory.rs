@@ -85,7 +85,8 @@ mod tests {
         for claim in &mut claims {
             assert!(claim.resize(FREE_BYTES + 50) && claim.resize(FREE_BYTES + 100));
         }
-        let (mut late, mut ordinary) = (memory.claim(), memory.claim());
+        let mut late = memory.claim();
+        let mut ordinary = memory.claim();
         assert!(!late.resize(FREE_BYTES + 1));
         ordinary.add_source(10 << 20);
         assert!(ordinary.resize(40 << 20));

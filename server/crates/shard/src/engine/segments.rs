@@ -68,7 +68,9 @@ impl Segments {
             added_at_once: 1,
             is_closed: false,
         };
-        let (shard, directory, graph_threshold) = (shard.clone(), directory.clone(), Arc::clone(graph_threshold));
+        let shard = shard.clone();
+        let directory = directory.clone();
+        let graph_threshold = Arc::clone(graph_threshold);
         Ok(Arc::new(Self { shard, directory, graph_threshold, state: Mutex::new(state) }))
     }
 

@@ -48,7 +48,9 @@ fn put(source: &Value) -> LoggedKind {
 /// Applies operations, each on the document with its id, as one batch on this many threads.
 fn try_batch(engine: &mut Engine, batch: impl IntoIterator<Item = (String, LoggedKind)>, threads: usize) -> Result<()> {
     let operation = |(seq_no, (id, kind))| {
-        let (seq_no, op_term, mapping_version) = (SeqNo(seq_no), PrimaryTerm(1), engine.mapping_version());
+        let seq_no = SeqNo(seq_no);
+        let op_term = PrimaryTerm(1);
+        let mapping_version = engine.mapping_version();
         Arc::new(LoggedOperation { seq_no, op_term, mapping_version, operation_id: 0, version: 1, id, routing: None, fresh: false, kind })
     };
     let operations: Vec<_> = (engine.applied().next().0..).zip(batch).map(operation).collect();

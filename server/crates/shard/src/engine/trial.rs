@@ -18,7 +18,8 @@ impl Engine {
     pub(crate) fn screen(&mut self, records: &[Record<'_>]) {
         let found: Vec<_> = self.find_unindexable(records).collect();
         if let Some((first, error)) = found.first() {
-            let (count, seq_no) = (found.len(), first.meta.seq_no);
+            let count = found.len();
+            let seq_no = first.meta.seq_no;
             log::error!(shard = %self.shard, count, %seq_no, %error, "setting aside documents that cannot be indexed");
         }
         self.unindexable = found.iter().map(|(record, _)| record.meta.seq_no).collect();

@@ -220,7 +220,8 @@ impl Backlog {
 
     /// Releases the batches that end at or below `refreshed`.
     pub(crate) fn release(&mut self, refreshed: SeqNo) {
-        let (before, had) = (self.bytes, !self.batches.is_empty());
+        let before = self.bytes;
+        let had = !self.batches.is_empty();
         while let Some(Batch { last, bytes, .. }) = self.batches.front().copied()
             && last <= refreshed
         {
@@ -253,7 +254,8 @@ impl Backlog {
     /// Stops counting the parsed documents of applied batches, which are freed, as far as the rest covers the open segment. Fewer early
     /// refreshes mean fewer merges.
     pub(crate) fn note_segment(&mut self, segment_bytes: usize) {
-        let (spare, mut freed) = (self.applied_bytes.saturating_sub(segment_bytes), 0);
+        let spare = self.applied_bytes.saturating_sub(segment_bytes);
+        let mut freed = 0;
         for batch in self.batches.iter_mut().take(self.applied_batches).rev() {
             if batch.parsed_bytes == 0 || freed + batch.parsed_bytes > spare {
                 break;
@@ -381,7 +383,8 @@ mod tests {
     #[test]
     fn the_buffer_limit_is_shared_by_all_shards() {
         let buffer = IndexBuffer::new(400);
-        let (mut small, mut large) = (Backlog::new(buffer.clone()), Backlog::new(buffer));
+        let mut small = Backlog::new(buffer.clone());
+        let mut large = Backlog::new(buffer);
         small.add(SeqNo(0), 1);
         small.note_applied(SeqNo(0));
         assert!(!small.needs_refresh_now());

@@ -28,7 +28,8 @@ impl Inner {
             return Ok(None);
         }
         self.with_engine(|inner, engine| {
-            let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
+            let now = clock::now();
+            let gc_deletes = inner.settings.load().gc_deletes;
             let recheck = now + RECHECK_INTERVAL;
             if inner.is_searched(now) {
                 engine.start_quiet_merge()?;

@@ -249,7 +249,8 @@ impl Inner {
             // After a disk-full error, a commit tests whether space is available again.
             let full = applied >= progress.global && self.work.index_full.load(Ordering::Acquire);
             let backlog = &sequencer.backlog;
-            let (small, few) = (backlog.is_small(), backlog.has_few_unapplied());
+            let small = backlog.is_small();
+            let few = backlog.has_few_unapplied();
             (backlog.needs_refresh_now() || full, backlog.exceeds_refresh_threshold(), small, few, sequencer.held_from.is_some())
         };
         // A flush cannot trim held operations from the translog.

@@ -74,7 +74,8 @@ impl IndexShard {
     pub async fn refresh_acknowledged(&self, deadline: Instant) -> Result<()> {
         let inner = &self.inner;
         if inner.is_replica() {
-            let (cuts, end) = (inner.log.cuts(), inner.log.max_seq_no());
+            let cuts = inner.log.cuts();
+            let end = inner.log.max_seq_no();
             let end = self.ceiling().map_or(end, |ceiling| ceiling.min(end));
             // Operations that are truncated meanwhile were never acknowledged.
             inner.wait_global(deadline, "the global checkpoint", |progress| progress.cuts > cuts || progress.global >= end).await?;

@@ -35,7 +35,8 @@ impl Inner {
 
     /// Whether an uncommitted record, or one that was being applied, cannot be indexed.
     fn has_unindexable(&self, engine: &Engine) -> Result<bool> {
-        let (mut next, last) = (engine.committed()?.next(), engine.attempted().min(self.global()));
+        let mut next = engine.committed()?.next();
+        let last = engine.attempted().min(self.global());
         while next <= last {
             let operations = self.log.read(next, last, APPLY_STEP_BYTES)?;
             let Some(end) = operations.last() else { break };
@@ -69,7 +70,8 @@ fn index_again(engine: &mut Engine) -> Result<()> {
     let searcher = engine.searcher();
     let mut addresses = searcher.set_aside_by_other_than(RELEASE)?.into_iter().peekable();
     while addresses.peek().is_some() {
-        let (mut documents, mut bytes) = (Vec::new(), 0);
+        let mut documents = Vec::new();
+        let mut bytes = 0;
         while let Some(address) = addresses.next_if(|_| bytes < APPLY_STEP_BYTES) {
             let segment = searcher.searcher.segment_reader(address.segment_ord);
             let seq_nos = searcher.view(segment).numbers(segment, searcher.name(searcher.schema.seq_no()))?;

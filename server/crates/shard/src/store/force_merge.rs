@@ -43,7 +43,8 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn force_merge(&self, max_segments: usize) -> Result<()> {
         self.inner.check()?;
-        let (inner, (tell, told)) = (self.inner.clone(), oneshot::channel());
+        let inner = self.inner.clone();
+        let (tell, told) = oneshot::channel();
         self.inner.tasks.spawn("force-merge", async move {
             inner.work.merging.fetch_add(1, Ordering::AcqRel);
             let outcome = inner.force_merge(max_segments).await.inspect_err(|error| inner.judge(error)).flatten();

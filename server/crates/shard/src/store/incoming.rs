@@ -186,7 +186,8 @@ impl IncomingFile {
         file.write_all_at(bytes, before)?;
         partial.hasher.update(bytes);
 
-        let (after, is_continued) = (partial.hasher.length(), partial.is_continued);
+        let after = partial.hasher.length();
+        let is_continued = partial.is_continued;
         let settled = if after == self.wanted.length {
             self.complete(std::mem::take(&mut partial.hasher)).map(|()| *state = State::Complete)
         } else if after / SYNC_BYTES > before / SYNC_BYTES {

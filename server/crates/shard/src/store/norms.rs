@@ -25,7 +25,8 @@ pub(crate) fn padded(path: &Path, file: Arc<dyn FileHandle>, normed: &[u32], met
     let segments = super::directory::segments_of(meta).map_err(io::Error::other)?;
     let Some(segment) = segments.iter().find(|segment| segment.stem() == stem) else { return Ok(file) };
     let max_doc = segment.max_doc as usize;
-    let (front, tail) = (FileSlice::new(file).slice_to(parts.data_end), parts.tail_with(&missing, max_doc));
+    let front = FileSlice::new(file).slice_to(parts.data_end);
+    let tail = parts.tail_with(&missing, max_doc);
     Ok(Arc::new(PaddedNorms { front, zeros: max_doc * missing.len(), tail: OwnedBytes::new(tail) }))
 }
 
@@ -46,7 +47,8 @@ impl Parts {
         };
         let footer_start = part_before(file.len().checked_sub(8)?)?.start;
         let table = part_before(footer_start.checked_sub(4)?)?;
-        let (data_end, table) = (table.start, file.read_bytes(table).ok()?);
+        let data_end = table.start;
+        let table = file.read_bytes(table).ok()?;
         let mut table = table.as_slice();
         let count = take_number(&mut table)?;
         let mut fields = Vec::new();

@@ -100,7 +100,8 @@ async fn a_flush_and_a_restart_release_nothing() {
 
 #[tokio::test]
 async fn a_replica_that_becomes_the_primary_releases_nothing_and_has_everything() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (primary, replica) = delayed_pair(&here, &there, 4).await;
     assert_before_the_mistake(&replica).await;
     drop(primary);
@@ -111,7 +112,8 @@ async fn a_replica_that_becomes_the_primary_releases_nothing_and_has_everything(
 
 #[tokio::test]
 async fn a_replica_applies_a_release_only_when_its_own_ceiling_rises() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (primary, replica) = delayed_pair(&here, &there, 2).await;
     primary.set_ceiling(Some(SeqNo(4)));
     pump(&primary, "b", &replica).await;
@@ -133,7 +135,8 @@ async fn a_promotion_without_truncation_applies_all_operations_and_their_version
 
 #[tokio::test]
 async fn a_rollback_saves_truncates_and_forks_on_all_copies() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (primary, replica) = delayed_pair(&here, &there, 2).await;
     let file = here.path().join("dropped/books/shard-0.ndjson");
     primary.cut_back(SeqNo(4), file.clone()).await.unwrap();
@@ -189,9 +192,11 @@ async fn first_after(place: i64) -> LoggedOperation {
 
 #[tokio::test]
 async fn a_follower_gives_up_what_it_holds_beyond_a_fork_and_goes_on_by_operations_on_all_copies() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (primary, replica) = delayed_pair(&here, &there, 2).await;
-    let (leader, file) = (forked_after(&primary, 4), here.path().join("dropped/books/shard-0.ndjson"));
+    let leader = forked_after(&primary, 4);
+    let file = here.path().join("dropped/books/shard-0.ndjson");
     primary.follow_fork(&leader, SeqNo(4), file.clone()).await.unwrap();
     assert!(primary.queue_replicated(operations().await).is_err(), "a late batch of the old history");
     let primary = crash(primary, &here, 2).await;
@@ -219,7 +224,8 @@ async fn a_follower_gives_up_what_it_holds_beyond_a_fork_and_goes_on_by_operatio
 #[tokio::test]
 async fn a_fork_is_followed_without_a_file_if_it_lies_ahead_and_not_at_all_below_applied_operations() {
     let place = TestStore::new();
-    let (shard, file) = (delayed(&place, 5).await, place.path().join("dropped/shard-0.ndjson"));
+    let shard = delayed(&place, 5).await;
+    let file = place.path().join("dropped/shard-0.ndjson");
     let before = shard.history();
     let refused = shard.follow_fork(&forked_after(&shard, 4), SeqNo(4), file.clone()).await;
     assert!(matches!(refused, Err(Error::HistoryMismatch { .. })), "{refused:?}");
@@ -232,7 +238,8 @@ async fn a_fork_is_followed_without_a_file_if_it_lies_ahead_and_not_at_all_below
 #[tokio::test]
 async fn nothing_is_truncated_while_the_file_cannot_be_written() {
     let place = TestStore::new();
-    let (folder, file) = (place.path().join("dropped"), place.path().join("dropped/shard-0.ndjson"));
+    let folder = place.path().join("dropped");
+    let file = place.path().join("dropped/shard-0.ndjson");
     let shard = delayed(&place, 2).await;
     fs::write_durably(&folder, b"in the way").unwrap();
     assert!(shard.cut_back(SeqNo(4), file.clone()).await.is_err());

@@ -41,7 +41,8 @@ async fn create(lease: &CommitLease, open: OpenShard) -> Result<Arc<IndexShard>>
 
 #[tokio::test]
 async fn a_rebuilt_copy_has_the_history_that_followers_need_once_promoted() {
-    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
+    let here = TestStore::new().with("index.gc_deletes", "0s");
+    let there = TestStore::new().with("index.gc_deletes", "0s");
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
     assert!(history.lowest_retained <= SeqNo(1) && lease.checkpoint == SeqNo(15));
@@ -68,7 +69,8 @@ async fn a_rebuilt_copy_has_the_history_that_followers_need_once_promoted() {
 
 #[tokio::test]
 async fn copied_operations_above_the_commit_wait_for_the_primary() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (primary, lease) = with_history(&here).await;
     copy_log(&primary, there.path(), SeqNo(16)).await.finish().unwrap();
     let rebuilt = create(&lease, there.open_shard()).await.unwrap();
@@ -84,7 +86,8 @@ async fn copied_operations_above_the_commit_wait_for_the_primary() {
 
 #[tokio::test]
 async fn an_incomplete_or_mismatched_copied_log_is_not_used() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
     let operations = primary.operations(SeqNo(0), usize::MAX).await.unwrap();
@@ -117,7 +120,8 @@ async fn an_incomplete_or_mismatched_copied_log_is_not_used() {
 
 #[tokio::test]
 async fn recovery_with_a_copied_log_is_atomic_at_every_crash_point() {
-    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), tempfile::tempdir().unwrap());
+    let here = TestStore::new().with("index.gc_deletes", "0s");
+    let there = tempfile::tempdir().unwrap();
     let (primary, lease) = with_history(&here).await;
     let expected = primary.history().lowest_retained;
     let disk = TestDisk::install(there.path()).unwrap();
@@ -127,7 +131,9 @@ async fn recovery_with_a_copied_log_is_atomic_at_every_crash_point() {
     let made = create(&lease, open_at(there.path())).await.unwrap();
     drop(made);
     let replay = disk.replay();
-    let (mut at, mut stores, mut seen) = (replay.clone(), 0, HashSet::new());
+    let mut at = replay.clone();
+    let mut stores = 0;
+    let mut seen = HashSet::new();
     for position in 0..=replay.len() {
         at.advance(position);
         for variant in SEEDS.iter().flat_map(|seed| Variant::all(seed ^ position as u64)) {

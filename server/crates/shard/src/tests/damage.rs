@@ -55,7 +55,9 @@ pub(super) fn flip(path: &Path, offset: usize) {
 }
 
 fn search(shard: &IndexShard, body: &Value) -> Result<String> {
-    let (searcher, source, settings) = (shard.searcher(), SearchSource::parse(body).unwrap(), Settings::new());
+    let searcher = shard.searcher();
+    let source = SearchSource::parse(body).unwrap();
+    let settings = Settings::new();
     let hits =
         query_phase(&searcher, &source, 0, &settings).and_then(|found| fetch_phase(&searcher, &source, &found.top_docs, 0, &settings));
     shard.unless_damaged(hits).map(|hits| serde_json::to_string(&hits).unwrap())
@@ -137,7 +139,8 @@ async fn ci_damage_is_neither_copied_nor_merged() {
 #[tokio::test]
 async fn a_small_file_that_is_damaged_after_the_opening_is_not_merged() {
     let store = LargeStore::of(90).await;
-    let (file, shard) = (store.file(".store"), store.open().await.unwrap());
+    let file = store.file(".store");
+    let shard = store.open().await.unwrap();
     assert!((20_000..60_000).contains(&fs::file_len(&file).unwrap()), "it is mapped, and has no block checksums");
     shard.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
     shard.one(index("later", "text")).await.unwrap();
@@ -151,7 +154,8 @@ async fn block_checksums_go_with_their_file_which_an_older_searcher_still_reads(
     let store = LargeStore::new().await;
     let shard = store.open().await.unwrap();
     shard.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
-    let (file, older) = (store.file(".store"), shard.searcher());
+    let file = store.file(".store");
+    let older = shard.searcher();
     shard.one(index("later", "text")).await.unwrap();
     shard.force_merge(1).await.unwrap();
     shard.close().await.unwrap();
@@ -190,7 +194,8 @@ async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage()
 #[tokio::test]
 async fn a_scrub_goes_on_after_a_restart_and_then_waits_for_its_interval() {
     let store = LargeStore::of(4 * DOCUMENTS).await;
-    let (disk, interval) = (TestDisk::install(store.0.path()).unwrap(), Duration::from_secs(3_600));
+    let disk = TestDisk::install(store.0.path()).unwrap();
+    let interval = Duration::from_secs(3_600);
     let scrub = async |throttle: Throttle| {
         let shard = store.open().await.unwrap();
         disk.take_bytes_read();
@@ -217,7 +222,8 @@ async fn a_scrub_goes_on_after_a_restart_and_then_waits_for_its_interval() {
 #[tokio::test]
 async fn a_clone_is_scrubbed_when_its_source_would_have_been() {
     let store = LargeStore::new().await;
-    let (source, file) = (store.open().await.unwrap(), store.file(".store"));
+    let source = store.open().await.unwrap();
+    let file = store.file(".store");
     flip(&file, 3 * BLOCK_BYTES);
     let clone = source.link_store(OpenShard { path: store.0.path().join("clone"), ..store.open_shard() }).await.unwrap();
     assert!(matches!(clone.scrub(Duration::from_secs(3_600), &unthrottled()).await, Err(Error::Corrupt { .. })));

@@ -31,7 +31,8 @@ async fn states(shard: &IndexShard, ids: usize) -> Vec<Option<GetResult>> {
 
 #[tokio::test]
 async fn a_follower_from_files_and_operations_equals_its_leader() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let leader = here.primary().await;
     for round in 0..3 {
         leader.all((0..20).map(|id| index(&format!("{id}"), &format!("{round}"))).collect()).await;

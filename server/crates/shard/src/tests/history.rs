@@ -215,7 +215,8 @@ async fn op_terms_are_known_for_trimmed_operations() {
 
 #[tokio::test]
 async fn an_operation_says_whether_its_document_is_new_and_a_copy_relies_on_it() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = here.primary().await;
     let copy = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();
     copy.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();

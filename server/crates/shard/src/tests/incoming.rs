@@ -15,7 +15,8 @@ async fn source_for(folder: &Path) -> (LargeStore, Arc<IndexShard>, CommitLease,
     let store = LargeStore::new().await;
     let source = store.open().await.unwrap();
     let lease = source.acquire_commit().await.unwrap();
-    let (path, mapping) = (folder.join("shard"), store.open_shard().mapping);
+    let path = folder.join("shard");
+    let mapping = store.open_shard().mapping;
     (store, source, lease, move || OpenShard { path: path.clone(), mapping: Arc::clone(&mapping), ..TestStore::new().open_shard() })
 }
 
@@ -114,7 +115,8 @@ async fn a_file_counts_only_if_it_matches_the_commit_and_its_own_footer() {
 #[tokio::test]
 async fn a_file_of_the_same_name_and_length_with_other_contents_is_not_reused() {
     // One segment with few deletes, so that neither a merge nor the end of an empty segment takes the file of deletes away.
-    let (here, there) = (TestStore::new().with("index.refresh_interval", "-1"), TestStore::new());
+    let here = TestStore::new().with("index.refresh_interval", "-1");
+    let there = TestStore::new();
     let source = here.primary().await;
     source.all((0..50).map(|id| index(&id.to_string(), "1")).collect()).await;
     source.refresh().await.unwrap();
@@ -141,7 +143,9 @@ async fn ci_a_copy_can_be_completed_after_a_power_cut_at_any_point() {
     drop(copy(&lease, there.path()).await);
 
     let replay = disk.replay();
-    let (mut at, mut seen, mut refused) = (replay.clone(), HashSet::new(), 0);
+    let mut at = replay.clone();
+    let mut seen = HashSet::new();
+    let mut refused = 0;
     for position in 0..=replay.len() {
         at.advance(position);
         for state in Variant::all(position as u64).into_iter().map(|variant| at.state(variant)).filter(|state| seen.insert(state.digest()))

@@ -73,7 +73,9 @@ impl WideStore {
 
 /// Returns the hits and the aggregations as text.
 fn search(shard: &IndexShard, body: &Value) -> Result<String> {
-    let (searcher, source, settings) = (shard.searcher(), SearchSource::parse(body).unwrap(), Settings::new());
+    let searcher = shard.searcher();
+    let source = SearchSource::parse(body).unwrap();
+    let settings = Settings::new();
     let found = query_phase(&searcher, &source, 0, &settings).and_then(|found| {
         let hits = fetch_phase(&searcher, &source, &found.top_docs, 0, &settings)?;
         Ok(format!("{:?} {} {:?}", found.total, serde_json::to_string(&hits).unwrap(), found.aggregations))
@@ -83,7 +85,8 @@ fn search(shard: &IndexShard, body: &Value) -> Result<String> {
 
 /// Searches that need only a few values of their field, all around document `n`.
 fn point_searches(n: usize) -> Vec<Value> {
-    let (tag, text) = (word(n, "tag"), word(n, "text"));
+    let tag = word(n, "tag");
+    let text = word(n, "text");
     let one = json!({"term": {"tag": tag}});
     let many: Vec<String> = (0..20).map(|extra| format!("{tag}{}", "x".repeat(extra))).collect();
     vec![
@@ -107,7 +110,8 @@ fn point_searches(n: usize) -> Vec<Value> {
 async fn ci_the_first_use_of_a_field_reads_a_small_part_of_it() {
     let wide = WideStore::of(100_000).await;
     // Each of the three dictionaries is a third of its file, and a column of numbers has eight bytes for each document.
-    let (of_dictionary, of_column) = (wide.bytes_of(".term") / 6, 400_000);
+    let of_dictionary = wide.bytes_of(".term") / 6;
+    let of_column = 400_000;
     let disk = TestDisk::install(wide.store.path()).unwrap();
     let searches = point_searches(4_712);
     for body in &searches {
@@ -162,7 +166,8 @@ async fn ci_no_answer_and_no_write_rests_on_a_block_of_garbage() {
         // A write looks its id up in the same way.
         None => shard.get(&ids[request - searches.len()], true, soon()).await.map(|found| format!("{found:?}")),
     };
-    let (intact, mut expected) = (wide.primary().await.unwrap(), Vec::new());
+    let intact = wide.primary().await.unwrap();
+    let mut expected = Vec::new();
     for request in 0..searches.len() + ids.len() {
         expected.push(answer(&intact, request).await.unwrap());
     }
@@ -172,7 +177,8 @@ async fn ci_no_answer_and_no_write_rests_on_a_block_of_garbage() {
     for file in [".term", ".fast"].map(|extension| wide.file(extension)) {
         let checksums = file.with_file_name(format!("crc.{}", file.file_name().unwrap().display()));
         let [good, good_checksums] = [&file, &checksums].map(|path| fs::read(path).unwrap());
-        let (mut refused, mut answered) = (0, 0);
+        let mut refused = 0;
+        let mut answered = 0;
         for (block, bytes) in good.chunks_exact(BLOCK_BYTES).enumerate() {
             let garbage: Vec<u8> = (0..BLOCK_BYTES / 8).flat_map(|at| random(at, "garbage").to_le_bytes()).collect();
             File::open(&file).unwrap().write_all_at(&garbage, (block * BLOCK_BYTES) as u64).unwrap();

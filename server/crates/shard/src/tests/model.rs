@@ -91,12 +91,14 @@ async fn run(steps: Vec<Do>) {
     for step in steps {
         match step {
             Do::Index(id, value) => {
-                let (id, value) = (id.to_string(), value.to_string());
+                let id = id.to_string();
+                let value = value.to_string();
                 let result = shard.one(index(&id, &value)).await.unwrap();
                 same(&result, &model.put(&id, Some(value)));
             }
             Do::Create(id, value) => {
-                let (id, value) = (id.to_string(), value.to_string());
+                let id = id.to_string();
+                let value = value.to_string();
                 let create = operation(&id, WriteKind::Create { source: source(&value) }, Condition::None);
                 let result = shard.one(create).await;
                 match model.live(&id) {
@@ -105,7 +107,8 @@ async fn run(steps: Vec<Do>) {
                 }
             }
             Do::IndexIf(id, value, right) => {
-                let (id, value) = (id.to_string(), value.to_string());
+                let id = id.to_string();
+                let value = value.to_string();
                 let known = model.documents.get(&id).map_or(0, |document| document.seq_no);
                 let condition = Condition::IfSeqNo {
                     seq_no: SeqNo(if right { known } else { known + 1 }),

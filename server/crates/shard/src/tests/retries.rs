@@ -170,7 +170,8 @@ async fn a_new_document_that_may_be_an_evicted_retry_is_looked_up() {
 
 #[tokio::test]
 async fn a_follower_knows_the_operations_of_its_leader() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let leader = here.primary().await;
     let first = answers(leader.all(lifecycle_operations()).await);
     let follower = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();

@@ -92,9 +92,11 @@ async fn nothing_acknowledged_is_lost_while_the_primary_changes_under_load() {
         shards.push(IndexShard::create(store.open_shard(), HistoryId("history".into())).await.unwrap());
     }
     let answers = Answers::default();
-    let (mut streams, mut writers) = (Vec::new(), Vec::new());
+    let mut streams = Vec::new();
+    let mut writers = Vec::new();
     for round in 0..ROUNDS {
-        let (node, primary_term) = (round % COPIES, PrimaryTerm(round as u64 + 1));
+        let node = round % COPIES;
+        let primary_term = PrimaryTerm(round as u64 + 1);
         let others: Vec<usize> = (0..COPIES).filter(|other| *other != node).collect();
         shards[node].activate_primary(primary_term, &others.iter().map(|other| name(*other)).collect()).await.unwrap();
         for other in others {
@@ -103,7 +105,8 @@ async fn nothing_acknowledged_is_lost_while_the_primary_changes_under_load() {
         for number in 0..WRITERS {
             writers.push(in_background(writer(shards[node].clone(), number, answers.clone())));
         }
-        let (deadline, before) = (soon(), answers.lock().len());
+        let deadline = soon();
+        let before = answers.lock().len();
         while answers.lock().len() < before + ANSWERED {
             assert!(clock::now() < deadline, "the copies do not come along under {primary_term}");
             clock::sleep(Duration::from_millis(1)).await;

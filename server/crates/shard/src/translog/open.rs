@@ -1,19 +1,19 @@
 //! Creates a translog, or opens an existing one by reading its files.
 
+use super::checkpoint::{self, Checkpoint, GenerationRange};
+use super::reader::{self, FrameReader, Next, Position};
+use super::record::Entry;
+use super::writer::LogWriter;
 use super::{Generation, POSITION_SPACING, Queue, REREAD_BYTES_MAX, Translog};
 use crate::operation::LoggedOperation;
 use crate::seqno::Lineage;
-use super::checkpoint::{self, Checkpoint, GenerationRange};
 use parking_lot::Mutex;
-use super::reader::{self, FrameReader, Next, Position};
-use super::record::Entry;
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 use tandem_common::env::clock;
 use tandem_common::env::fs;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, log};
-use super::writer::LogWriter;
 
 impl Translog {
     /// Creates an empty translog whose first operation will be `first_seq_no`.

@@ -1,7 +1,7 @@
 //! Forgets and deletes the oldest files of a translog, once nothing needs their operations.
 
-use super::{Generation, Translog, TrimmedFiles};
 use super::checkpoint::{self, GenerationRange};
+use super::{Generation, Translog, TrimmedFiles};
 use std::time::Duration;
 use tandem_common::env::clock::Instant;
 use tandem_common::env::fs;

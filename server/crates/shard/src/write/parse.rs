@@ -1,8 +1,8 @@
 //! Parses and checks the document of a write, before any lock is taken.
 
+use crate::IndexShard;
 use crate::operation::{ParsedOperation, WriteKind, WriteOperation};
 use crate::translog::RECORD_BYTES_MAX;
-use crate::IndexShard;
 use std::sync::atomic::Ordering;
 use tandem_common::{Error, Result};
 use tandem_index::derived_source::round_vectors;

@@ -1,7 +1,7 @@
 //! Slows writes down while merges or indexing are behind.
 
-use crate::operation::ParsedOperation;
 use crate::Inner;
+use crate::operation::ParsedOperation;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 

@@ -106,7 +106,8 @@ fn move_index_away(routing_nodes: &mut RoutingNodes, index: &IndexMetadata, rout
     let mut of_index = RoutingNodes::of_index(&routing.shards);
     for shard in 0..routing.shards.len() {
         for position in 0..routing.shards[shard].len() {
-            let (copies, number) = (routing.shards[shard].as_slice(), u32::try_from(shard).unwrap_or(u32::MAX));
+            let copies = routing.shards[shard].as_slice();
+            let number = u32::try_from(shard).unwrap_or(u32::MAX);
             let subject = Subject { index, shard: number, copies, copy: &copies[position], of_index: &of_index, by_hand: false };
             if must_move(routing_nodes, &subject)
                 && let Some(to) = relocation_target(routing_nodes, &subject)
@@ -186,7 +187,8 @@ fn is_even(routing_nodes: &RoutingNodes, of_index: &BTreeMap<NodeId, usize>) -> 
 
 /// Whether a copy of one of the uneven indices can be rebalanced.
 fn has_uneven_move(state: &ClusterState, routing_nodes: &RoutingNodes, survey: &mut Survey) -> bool {
-    let (uneven, movable) = (survey.uneven.clone(), survey.movable.clone());
+    let uneven = survey.uneven.clone();
+    let movable = survey.movable.clone();
     let mut rest = uneven.keys().filter_map(|name| Some((name, movable.get(name)?)));
     while let Some(name) = next_to_look_at(&mut rest, routing_nodes, Moves::can_rebalance) {
         let Some((index, routing)) = allocated(state, name) else { continue };

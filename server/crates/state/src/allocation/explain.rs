@@ -130,7 +130,8 @@ pub fn explain(state: &ClusterState, meant: Option<&CopySelector>, include_yes: 
             }
         }
         (CopyState::Started, _) if moving => {
-            let (from, to) = (name_of(state, copy), copy.target_in(copies).map(|target| name_of(state, target)).unwrap_or_default());
+            let from = name_of(state, copy);
+            let to = copy.target_in(copies).map(|target| name_of(state, target)).unwrap_or_default();
             Outlook::Settling {
                 sentence: format!(
                     "the shard is in the process of relocating from node [{from}] to node [{to}], wait until relocation has completed"
@@ -245,7 +246,8 @@ impl Explainer<'_> {
             Verdict::Throttle => "throttled",
             Verdict::No => "no",
         };
-        let (node, rank) = (view.node.clone(), self.rank(view));
+        let node = view.node.clone();
+        let rank = self.rank(view);
         (worst, NodeDecision { node, decision, rank, has_data: None, deciders: self.shown(decisions) })
     }
 

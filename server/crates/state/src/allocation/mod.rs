@@ -147,7 +147,8 @@ fn assign(
             }
         }
     }
-    let (waiting, mut changed) = (survey.waiting.clone(), Vec::new());
+    let waiting = survey.waiting.clone();
+    let mut changed = Vec::new();
     let mut nodes: Vec<&NodeView> = routing_nodes.nodes.values().collect();
     let mut in_order: Vec<_> = waiting.iter().collect();
     if routing_nodes.queued > 0 {
@@ -162,9 +163,13 @@ fn assign(
             survey.waiting.remove(name);
             continue;
         };
-        let (mut of_index, mut waits, changed_before) = (RoutingNodes::of_index(&routing.shards), Vec::new(), changed.len());
+        let mut of_index = RoutingNodes::of_index(&routing.shards);
+        let mut waits = Vec::new();
+        let changed_before = changed.len();
         for (number, copies) in waiting_shards(&index.uuid, routing, scope) {
-            let (routing_nodes, of_index, waits) = (&mut *routing_nodes, &mut of_index, &mut waits);
+            let routing_nodes = &mut *routing_nodes;
+            let of_index = &mut of_index;
+            let waits = &mut waits;
             let resumes = state.resumes_first_copies(index);
             let mut allocation =
                 Allocation { index, resumes, number, copies: Cow::Borrowed(copies), routing_nodes, of_index, waits, facts };

@@ -33,7 +33,8 @@ impl Moves {
         routing: &IndexRouting,
         is_wanted: impl Fn(&Subject<'_>) -> bool,
     ) -> Option<Self> {
-        let (nodes, of_index) = (&routing_nodes.nodes, RoutingNodes::of_index(&routing.shards));
+        let nodes = &routing_nodes.nodes;
+        let of_index = RoutingNodes::of_index(&routing.shards);
         let of_copy = |subject: Subject<'_>| {
             let from = nodes.keys().position(|id| subject.copy.node.as_ref() == Some(id))?;
             let limit = RecoveryLimit::of(routing_nodes, &subject)?;

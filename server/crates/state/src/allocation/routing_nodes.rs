@@ -127,7 +127,8 @@ impl RoutingNodes {
             disk_fault: state.blocking_disk_fault(&node.id),
             space: None,
         };
-        let (rules, data) = (Rules::of(&settings), || state.nodes.values().filter(|node| node.is_data()));
+        let rules = Rules::of(&settings);
+        let data = || state.nodes.values().filter(|node| node.is_data());
         let count_values = |attribute: &String| {
             let forced = rules.forced_values.get(attribute).into_iter().flatten();
             data().filter_map(|node| node.attributes.get(attribute)).chain(forced).collect::<BTreeSet<_>>().len()

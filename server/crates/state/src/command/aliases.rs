@@ -98,7 +98,8 @@ fn check(state: &ClusterState, alias: &str) -> Result<()> {
         return Err(Error::illegal_argument(format!("alias [{alias}] has more than one write index [{}]", writes.join(","))));
     }
     let hidden = |metadata: &AliasMetadata| metadata.is_hidden == Some(true);
-    let (hides, shows) = (with(hidden, true), with(hidden, false));
+    let hides = with(hidden, true);
+    let shows = with(hidden, false);
     if !hides.is_empty() && !shows.is_empty() {
         return Err(Error::illegal_argument(format!(
             "alias [{alias}] has is_hidden set to true on indices [{}] but does not have is_hidden set to true on indices [{}]; alias must have the same is_hidden setting on all indices",

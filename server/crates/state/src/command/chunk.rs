@@ -91,7 +91,8 @@ mod tests {
 
     #[test]
     fn chunks_may_come_in_any_order_twice_between_others_and_across_a_snapshot() {
-        let ((one, [a, b, c]), (other, [x, y, z])) = (large(1), large(2));
+        let (one, [a, b, c]) = large(1);
+        let (other, [x, y, z]) = large(2);
         let mut partial = PartialCommands::default();
         for chunk in [&b, &x, &a, &b, &y] {
             assert_eq!(partial.add(chunk, 0), Ok(None));

@@ -161,8 +161,12 @@ fn check_promoted_members(before: &ClusterState, after: &ClusterState) -> Result
             }
             None | Some(_) => continue,
         };
-        return Err(Error::illegal_argument(format!("a member of {} was promoted, and cluster [{}] would take writes for it again; bring it back with _start, \
-             delete it, or {remedy}", named_group(&group.name), group.peer.name)));
+        return Err(Error::illegal_argument(format!(
+            "a member of {} was promoted, and cluster [{}] would take writes for it again; bring it back with _start, \
+             delete it, or {remedy}",
+            named_group(&group.name),
+            group.peer.name
+        )));
     }
     Ok(())
 }

@@ -64,7 +64,8 @@ fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
         let shards = state.indices.get(&name).map(|index| index.shards.as_slice()).unwrap_or_default();
         let highest = shards.iter().map(|shard| shard.primary_term.0).max().unwrap_or(0);
         let histories = shards.iter().map(|_| facts.history_id()).collect();
-        let (highest_op_term, term_offset) = (PrimaryTerm(highest + TERM_LEAP), facts.number());
+        let highest_op_term = PrimaryTerm(highest + TERM_LEAP);
+        let term_offset = facts.number();
         // This fails only if the entry is gone already.
         let _ = StopReplication { follower_index: name, histories, highest_op_term, term_offset }.apply(state);
     }

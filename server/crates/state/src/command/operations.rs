@@ -215,7 +215,8 @@ mod tests {
 
     #[test]
     fn a_handover_either_gives_up_or_lets_its_follower_be_promoted() {
-        let (release, give_up) = (Progress::Advance(None), Progress::Stop(Outcome::Cancelled));
+        let release = Progress::Advance(None);
+        let give_up = Progress::Stop(Outcome::Cancelled);
         for (first, second, is_fenced) in [(&release, &give_up, true), (&give_up, &release, false)] {
             let mut state = fenced();
             step(&mut state, "1", 0, Progress::Advance(None)).unwrap();

@@ -39,10 +39,12 @@ impl CreateIndex {
     /// The limit on shards is reached, or no node takes such a copy.
     pub fn try_placement(mut self, state: &ClusterState) -> Result<()> {
         (self.name, self.aliases) = (NAME.to_owned(), BTreeMap::new());
-        let (mut with_index, mut facts) = (state.clone(), Facts::new(0, 0));
+        let mut with_index = state.clone();
+        let mut facts = Facts::new(0, 0);
         self.apply(&mut with_index, &mut facts)?;
         let index = with_index.index(NAME)?;
-        let (mut nodes, mut of_index) = (RoutingNodes::of(state), BTreeMap::new());
+        let mut nodes = RoutingNodes::of(state);
+        let mut of_index = BTreeMap::new();
         for shard in 0..index.number_of_shards() {
             let unassigned = |copy: u32| ShardRouting::unassigned(copy == 0, Unassigned::new(UnassignedReason::IndexCreated, 0));
             let mut copies: Vec<ShardRouting> = (0..=index.number_of_replicas()).map(unassigned).collect();
@@ -106,7 +108,8 @@ mod tests {
             (1, "cluster.routing.allocation.enable", "none", Some("no allocations are allowed")),
             (1, "cluster.max_shards_per_node", "3", Some("maximum shards open")),
         ] {
-            let (mut state, mut settings) = (with_nodes(nodes), Settings::new());
+            let mut state = with_nodes(nodes);
+            let mut settings = Settings::new();
             let changed = if key.starts_with("index.") { &mut settings } else { &mut state.persistent };
             changed.set(key, value);
             let index = CreateIndex {

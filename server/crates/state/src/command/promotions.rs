@@ -195,7 +195,8 @@ fn add_split(state: &mut ClusterState, key: String, peer: Peer, shared: Shared) 
     if peer.uuid.is_empty() || peer.uuid == state.cluster_uuid {
         return;
     }
-    let (id, split) = (format!("{}/{key}", state.cluster_uuid), Split { peer, is_promoted_here: true, shared, standing: Standing::Open });
+    let id = format!("{}/{key}", state.cluster_uuid);
+    let split = Split { peer, is_promoted_here: true, shared, standing: Standing::Open };
     let splits = &mut Arc::make_mut(&mut state.promotions).splits;
     let is_same = |known: &Split| match (known.indices(), split.indices()) {
         (Some((known, _)), Some((new, _))) => known.uuid == new.uuid,

@@ -5,9 +5,9 @@ use super::retired::{delete_with_leader, retire};
 use super::shards::random_term_in_next_block;
 use super::streams::refuse_sources_in_use;
 use super::{CreateIndex, Facts, WantedDeltas};
-use crate::pause_cause::PauseCause;
 use crate::groups::Group;
 use crate::lineage::Contact;
+use crate::pause_cause::PauseCause;
 use crate::recovery_order::RecoveryRank;
 use crate::retired::RetiredReason;
 use crate::{AliasMetadata, ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
@@ -181,7 +181,8 @@ impl StartReplication {
         if entry.follower_uuid != *old || entry.state == ReplicationState::Running {
             return Err(stale(&self.follower_index));
         }
-        let (epoch, has_same_leader) = (entry.epoch + 1, entry.leader_uuid == self.leader_uuid && self.rest.is_none());
+        let epoch = entry.epoch + 1;
+        let has_same_leader = entry.leader_uuid == self.leader_uuid && self.rest.is_none();
         let group = state.group_of_follower(&self.follower_index).map_or("", |group| group.name.as_str());
         state.check_delete_during_snapshots(std::slice::from_ref(old))?;
         refuse_sources_in_use(state, std::slice::from_ref(old), "deleted")?;

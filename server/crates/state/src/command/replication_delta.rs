@@ -302,7 +302,8 @@ mod tests {
         let mut state = two_nodes();
         let terms: Vec<PrimaryTerm> = state.indices["f"].shards.iter().map(|shard| shard.primary_term).collect();
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
-        let (index, entry) = (&state.indices["f"], &state.replications["f"]);
+        let index = &state.indices["f"];
+        let entry = &state.replications["f"];
         assert_eq!(state.write_blocks(index)[0].id, 1000);
         assert!(index.shards.iter().zip(&terms).all(|(shard, before)| shard.primary_term > *before));
         assert_eq!(index.settings.text("index.refresh_interval"), Some("7s"));
@@ -362,7 +363,8 @@ mod tests {
     fn after_a_resync_in_place_the_replicas_stay_in_sync_under_a_new_term() {
         let mut state = two_nodes();
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
-        let (uuid, before) = (state.indices["f"].uuid.clone(), state.clone());
+        let uuid = state.indices["f"].uuid.clone();
+        let before = state.clone();
         Command::FinishDelta(FinishDelta { is_in_place: true, ..finish(&state, 0, 77) }).apply(&mut state, &mut facts()).unwrap();
         let [was, is] = [&before, &state].map(|state| state.indices["f"].shards[0].clone());
         assert_eq!((is.in_sync.len(), is.primary_term.0), (2, was.primary_term.0 + 1));
@@ -395,7 +397,13 @@ mod tests {
     fn a_delta_resync_waits_while_its_index_is_paused_and_is_dropped_when_replication_stops() {
         let mut state = two_nodes();
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
-        let pause = PauseReplication { follower_index: "f".into(), state: ReplicationState::Paused, reason: "r".into(), cause: None, epoch: Some(1) };
+        let pause = PauseReplication {
+            follower_index: "f".into(),
+            state: ReplicationState::Paused,
+            reason: "r".into(),
+            cause: None,
+            epoch: Some(1),
+        };
         Command::PauseReplication(pause).apply(&mut state, &mut facts()).unwrap();
         let deltas = WantedDeltas { id: 9, shards: vec![1], ..WantedDeltas::default() };
         Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas, restored_leader: None })

@@ -171,7 +171,8 @@ impl SyncFollower {
     pub fn new(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> Self {
         let changes = leader.changes_for_follower(overrides, own);
         let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
-        let (aliases, taken_over) = (leader.replicated_aliases(), leader.versions());
+        let aliases = leader.replicated_aliases();
+        let taken_over = leader.versions();
         Self {
             follower_index: follower.to_owned(),
             epoch,

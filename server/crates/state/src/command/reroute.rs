@@ -235,7 +235,8 @@ impl RerouteCommand {
     }
 
     fn relocate(&self, state: &mut ClusterState, facts: &mut Facts, (name, shard): (&str, u32), from: &str, to: &str) -> Outcome {
-        let (from, to) = (resolve(state, from).map_err(always)?, resolve(state, to).map_err(always)?);
+        let from = resolve(state, from).map_err(always)?;
+        let to = resolve(state, to).map_err(always)?;
         let found = position_of(state, name, shard, &from);
         let Some((index, position)) = found else {
             let explanation = format!("shard {shard} not found");

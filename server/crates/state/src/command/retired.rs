@@ -141,7 +141,9 @@ pub(super) fn retire(
     lifecycle.removed.insert(uuid.clone());
     let leader = entry.map(|entry| (entry.leader_alias.clone(), entry.leader_index.clone()));
     let aliases = if state.feature_level >= feature_level::RETIRED_ALIASES { index.aliases.clone() } else { Default::default() };
-    let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
+    let index = index.wanted_name().to_owned();
+    let group = group.to_owned();
+    let at_millis = facts.at_millis;
     // A staged index is only a copy of another.
     let expires = crate::alter::is_staged(&index);
     let retired =

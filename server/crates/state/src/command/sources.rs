@@ -210,8 +210,15 @@ mod tests {
     #[test]
     fn aliases_are_awaited_only_while_the_source_and_the_copy_go_on() {
         let pause = |name: &str| {
-            let (follower_index, reason) = (name.to_owned(), String::new());
-            Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, cause: None, epoch: None })
+            let follower_index = name.to_owned();
+            let reason = String::new();
+            Command::PauseReplication(PauseReplication {
+                follower_index,
+                state: ReplicationState::Paused,
+                reason,
+                cause: None,
+                epoch: None,
+            })
         };
         let before = replaced_by(Replacement::default());
         assert_eq!(["v1", "v2", "other"].map(|name| before.copy_awaiting_aliases(name)), [Some("v2"), Some("v2"), None]);

@@ -45,7 +45,8 @@ impl PutTemplate {
         if let NewTemplate::Composable(template) = &self.template {
             refuse_orphaned_streams(&self.name, template, state)?;
         }
-        let (name, templates) = (self.name.clone(), Arc::make_mut(&mut state.templates));
+        let name = self.name.clone();
+        let templates = Arc::make_mut(&mut state.templates);
         match &self.template {
             NewTemplate::Component(template) => drop(templates.components.insert(name, Arc::new(template.clone()))),
             NewTemplate::Composable(template) => drop(templates.composable.insert(name, Arc::new(template.clone()))),
@@ -164,7 +165,8 @@ impl DeleteTemplates {
 }
 
 fn refuse_used_by_streams(names: &[String], state: &ClusterState) -> Result<()> {
-    let (mut used, mut users) = (BTreeSet::new(), Vec::new());
+    let mut used = BTreeSet::new();
+    let mut users = Vec::new();
     for stream in state.data_streams.keys() {
         let template = state.templates.composable_for(stream, false);
         if let Some((name, _)) = template.filter(|(name, template)| names.contains(name) && template.data_stream.is_some()) {

@@ -92,8 +92,12 @@ impl ClusterState {
         let is_unvalidated = self.unsafe_bootstrap.as_ref()?.unvalidated_groups.contains(&group.name)
             && self.candidacy(&group.name).is_none_or(|candidacy| candidacy.is_holder() || !self.enforces_lead(candidacy));
         is_unvalidated.then(|| {
-            format!("{} may lack acknowledged writes after an unsafe bootstrap; fail over to cluster [{}], or accept that \
-                 with `tandem replication keep`", named_group(&group.name), group.peer.name)
+            format!(
+                "{} may lack acknowledged writes after an unsafe bootstrap; fail over to cluster [{}], or accept that \
+                 with `tandem replication keep`",
+                named_group(&group.name),
+                group.peer.name
+            )
         })
     }
 

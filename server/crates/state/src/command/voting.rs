@@ -27,7 +27,8 @@ impl ChangeVotingExclusions {
                         fresh.push(exclusion.clone());
                     }
                 }
-                let (known, all) = (state.voting_exclusions.len(), state.voting_exclusions.len() + fresh.len());
+                let known = state.voting_exclusions.len();
+                let all = state.voting_exclusions.len() + fresh.len();
                 if all > EXCLUSIONS_MAX {
                     return Err(Error::illegal_argument(format!(
                         "add voting config exclusions request for {} nodes would add [{}] exclusions to the existing [{known}] which would exceed the maximum of [{EXCLUSIONS_MAX}] set by [cluster.max_voting_config_exclusions]",

@@ -50,7 +50,8 @@ pub fn listed_processors(list: &Value) -> impl Iterator<Item = (&str, &Value)> {
 
 /// The types and options of the processors of an ingest pipeline, at any depth.
 pub fn all_processors(definition: &Value) -> Vec<(&str, &Value)> {
-    let (mut all, mut lists) = (Vec::new(), vec![&definition["processors"], &definition["on_failure"]]);
+    let mut all = Vec::new();
+    let mut lists = vec![&definition["processors"], &definition["on_failure"]];
     while let Some(list) = lists.pop() {
         for (kind, options) in listed_processors(list) {
             lists.extend([&options["on_failure"], &options["processor"]]);

@@ -86,16 +86,19 @@ mod tests {
     /// A cluster without nodes, whose template requires a node.
     fn requiring(node: Option<&str>) -> ClusterState {
         let parts = node.map(|node| TemplateParts { settings: Settings::from_json(&json!({NAME: node})).ok(), ..TemplateParts::default() });
-        let (mut state, template) = (ClusterState::default(), IndexTemplate { template: parts, ..IndexTemplate::default() });
+        let mut state = ClusterState::default();
+        let template = IndexTemplate { template: parts, ..IndexTemplate::default() };
         Arc::make_mut(&mut state.templates).composable.insert("t".into(), Arc::new(template));
         state
     }
 
     #[test]
     fn a_follower_keeps_its_own_node_filters_and_drops_those_that_it_has_copied() {
-        let (east, west) = (Some("east"), Some("west"));
+        let east = Some("east");
+        let west = Some("west");
         for (theirs, own, kept) in [(east, None, None), (east, west, west), (None, west, west), (east, east, None)] {
-            let (leader, mut follower) = (requiring(theirs), requiring(own));
+            let leader = requiring(theirs);
+            let mut follower = requiring(own);
             let take = |follower: &ClusterState| {
                 let mut there = Definitions::of_cluster(&leader);
                 there.keep_node_filters_of(follower);

@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn a_definition_is_copied_after_those_that_it_needs_and_equal_ones_are_skipped() {
-        let (script, component) = (json!({"lang": "painless", "source": "1"}), json!({"template": {}}));
+        let script = json!({"lang": "painless", "source": "1"});
+        let component = json!({"template": {}});
         let composed = json!({"index_patterns": [], "composed_of": ["part"]});
         let templates = json!({
             "components": {"other": component, "part": component},
@@ -99,7 +100,8 @@ mod tests {
         });
         let there = Definitions::sent_to_rule(templates.to_string().as_bytes(), kept.to_string().as_bytes()).unwrap();
         let kept = Kept { pipelines: vec!["log*".into()], scripts: Vec::new(), policies: vec!["log".into()] };
-        let (rule, mut here) = (FollowRule { templates: vec!["logs*".into()], kept, ..FollowRule::default() }, ClusterState::default());
+        let rule = FollowRule { templates: vec!["logs*".into()], kept, ..FollowRule::default() };
+        let mut here = ClusterState::default();
         let changes = there.changes_for_rule(&rule, &here);
         assert_eq!(Vec::from_iter(changes.iter().map(|(_, change)| &change.name)), ["s", "logs", "log", "part", "logs", "logs-old"]);
         changes.iter().filter(|(kind, _)| *kind != Kind::Policy).for_each(|(_, change)| change.apply(&mut here).unwrap());

@@ -3,7 +3,7 @@
 //! A prefix stays *reserved* while a report or a schedule has it. A test application may outlive its branch, and its next write would
 //! otherwise create a real index, here or on the leader.
 
-use super::{Ending, Phase, Drill};
+use super::{Drill, Ending, Phase};
 use crate::groups::Group;
 use crate::streams::{BACKING_PREFIX, backing_index_name, split_backing_name};
 use crate::{ClusterState, Layers, index_names};
@@ -160,7 +160,8 @@ impl ClusterState {
     /// Puts the aliases that templates give a new index of a branch under its prefix.
     pub fn confine_aliases(&self, index: &str, mut layers: Layers) -> Layers {
         if let Some(drill) = self.drill_over(index) {
-            let (prefix, real) = (&drill.terms.prefix, self.name_for_templates(index));
+            let prefix = &drill.terms.prefix;
+            let real = self.name_for_templates(index);
             let aliases = std::mem::take(&mut layers.aliases).into_iter();
             layers.aliases = aliases.map(|(name, alias)| (prefixed(prefix, &name.replace("{index}", real)), alias)).collect();
         }

@@ -100,7 +100,8 @@ mod tests {
     #[test]
     fn the_later_value_counts_in_both_clusters_whatever_their_clocks_say() {
         let first = AloneAfter::default().changed_to(Some(Duration::from_secs(1)), 5_000);
-        let (strict, rival) = (first.changed_to(None, 10), first.changed_to(Some(Duration::from_secs(9)), 20));
+        let strict = first.changed_to(None, 10);
+        let rival = first.changed_to(Some(Duration::from_secs(9)), 20);
         assert_eq!((first.or_later(strict), strict.or_later(first)), (strict, strict));
         assert_eq!(strict.or_later(rival), rival.or_later(strict));
         assert_eq!(first.or_later(AloneAfter::default()), first);

@@ -164,7 +164,8 @@ mod tests {
 
     #[test]
     fn a_follower_is_awaited_again_only_when_it_has_the_last_change() {
-        let (alone, none) = (MetadataPart { changed: 9, confirmed: 4, ..MetadataPart::default() }, BTreeSet::new());
+        let alone = MetadataPart { changed: 9, confirmed: 4, ..MetadataPart::default() };
+        let none = BTreeSet::new();
         assert!(!alone.after_confirmation(8, &none).is_complete());
         assert_eq!(alone.after_confirmation(3, &none), alone, "a late confirmation");
         let complete = alone.after_confirmation(9, &none);

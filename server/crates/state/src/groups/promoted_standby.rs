@@ -3,7 +3,6 @@
 //! No lease stops such a leader, so it asks its standby. Once it has stored that it was replaced, it refuses writes until it follows, or
 //! until an operator removes the pair. No later answer ends the refusal, because that may come from an old copy of the standby.
 
-use tandem_common::wording::named_group;
 use super::Group;
 use crate::ClusterState;
 use crate::lead::{Blocked, LEAD_BLOCK};
@@ -12,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::Error;
 use tandem_common::error::BlockReason;
+use tandem_common::wording::named_group;
 
 /// What has answered at the address of the standby, with more promotions than this cluster has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,8 +55,7 @@ impl Group {
             return Some((Blocked::LedElsewhere, reason));
         }
         if self.must_ask_standby {
-            let reason =
-                format!("this cluster has just started, and asks whether cluster [{}] leads {}", peer.name, named_group(name));
+            let reason = format!("this cluster has just started, and asks whether cluster [{}] leads {}", peer.name, named_group(name));
             return Some((Blocked::Opening, reason));
         }
         None

@@ -85,12 +85,10 @@ impl ClusterState {
     pub fn copy_awaiting_aliases(&self, index: &str) -> Option<&str> {
         let runs = |name: &str| self.replications.get(name).is_some_and(|entry| entry.state == ReplicationState::Running);
         let sources = self.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && !entry.is_in_group());
-        sources.filter(|(name, entry)| runs(name) || entry.pause_cause() == Some(PauseCause::LeaderMissing)).find_map(
-            |(source, entry)| {
-                let mut copies = entry.replaced_by.values().map(|replacement| replacement.index.as_str());
-                copies.find(|copy| (source == index || *copy == index) && runs(copy))
-            },
-        )
+        sources.filter(|(name, entry)| runs(name) || entry.pause_cause() == Some(PauseCause::LeaderMissing)).find_map(|(source, entry)| {
+            let mut copies = entry.replaced_by.values().map(|replacement| replacement.index.as_str());
+            copies.find(|copy| (source == index || *copy == index) && runs(copy))
+        })
     }
 
     /// Returns the member of a followed group that follows a leader index.

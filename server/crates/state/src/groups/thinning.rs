@@ -28,7 +28,8 @@ impl ConsistentPoints {
     pub fn thin(&mut self, points_max: usize, seq_nos_max: usize) {
         let mut position = 1;
         while position + 1 < self.kept.len() {
-            let (before, this) = (self.kept[position - 1].heard_millis, self.kept[position].heard_millis);
+            let before = self.kept[position - 1].heard_millis;
+            let this = self.kept[position].heard_millis;
             let is_close = self.tier(position).step_millis.is_some_and(|step| before / step == this / step);
             if is_close && !self.is_needed(position) && !self.precedes_deletion(position) && !self.borders_gap(position) {
                 self.kept.remove(position);

@@ -105,7 +105,8 @@ impl Known {
     /// Listens to `caller`, which an operator has chosen. `heard` is as in [`Self::followed_by`].
     #[must_use]
     pub fn keeping(&self, caller: &Presence, heard: Mark) -> Self {
-        let (mut next, id) = (Self { clone: None, ..self.followed_by(caller, heard) }, caller.mark().id);
+        let mut next = Self { clone: None, ..self.followed_by(caller, heard) };
+        let id = caller.mark().id;
         next.barred.retain(|barred| *barred != id);
         if self.bars(caller) {
             next.bar(self.id());

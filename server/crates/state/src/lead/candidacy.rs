@@ -105,7 +105,8 @@ impl<'a> Candidacy<'a> {
 
     /// Describes why this cluster does not serve the group.
     pub fn explain(self, blocked: Blocked) -> String {
-        let (record, other) = (self.record(), self.record().name_of(self.other()));
+        let record = self.record();
+        let other = self.record().name_of(self.other());
         let why = match blocked {
             Blocked::LedElsewhere => format!("is led by cluster [{other}]"),
             Blocked::Yielding => format!("is being handed over to cluster [{other}]"),

@@ -143,7 +143,8 @@ impl Leads {
             }
             None => {
                 self.make_room()?;
-                let (candidate, acquaintance) = (record.holder.clone(), Acquaintance::default());
+                let candidate = record.holder.clone();
+                let acquaintance = Acquaintance::default();
                 let vote = Vote { epoch: record.epoch, candidate, record: Arc::clone(record), acquaintance, was_forced_off: false };
                 self.votes.insert(record.id.clone(), vote);
             }

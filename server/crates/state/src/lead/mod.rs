@@ -100,8 +100,11 @@ impl Leads {
         if !self.groups.contains_key(group) {
             return Ok(());
         }
-        Err(Error::illegal_argument(format!("{} cannot {what} while it has failover; switch it off first with DELETE \
-             /_plugins/_replication/_group/{group}/_failover", named_group(group))))
+        Err(Error::illegal_argument(format!(
+            "{} cannot {what} while it has failover; switch it off first with DELETE \
+             /_plugins/_replication/_group/{group}/_failover",
+            named_group(group)
+        )))
     }
 }
 

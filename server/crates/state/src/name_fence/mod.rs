@@ -42,7 +42,8 @@ impl Setting {
     fn parse(level: &str, value: &Value) -> Result<Self> {
         let refusal = |what: &str| Error::illegal_argument(format!("the {level} [{KEY}] of the old cluster {what}"));
         let text = value.as_str().ok_or_else(|| refusal("is not a string; write it as one"))?;
-        let (mut setting, mut rest) = (Self::default(), text.split(','));
+        let mut setting = Self::default();
+        let mut rest = text.split(',');
         while let Some(rule) = rest.next() {
             let name = rule.trim();
             if name.starts_with(WAS) {
@@ -227,7 +228,8 @@ mod tests {
         for (from, to, left) in
             [("^", "+audit*,", Some("+audit*,+*")), ("+*", "-x,+*", Some("-x,+*")), (",+*", "", Some("false")), (",", ", ", None)]
         {
-            let (mut lifted, mut raised) = (edited(from, to), edited(from, to));
+            let mut lifted = edited(from, to);
+            let mut raised = edited(from, to);
             raise(&mut raised, 1, "a*");
             assert!(!allows(&raised, "persistent", "audit"), "{raised}");
             for now in [&mut lifted, &mut raised] {

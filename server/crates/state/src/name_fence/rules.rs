@@ -32,7 +32,8 @@ fn as_before(exempt: &str, former: &[&str]) -> Result<Vec<String>> {
     let mut rules = Vec::new();
     for exempt in with_date_math(exempt) {
         for rule in former {
-            let (sign, bare) = (if rule.starts_with('-') { '-' } else { '+' }, rule.strip_prefix(['-', '+']).unwrap_or(rule));
+            let sign = if rule.starts_with('-') { '-' } else { '+' };
+            let bare = rule.strip_prefix(['-', '+']).unwrap_or(rule);
             if pattern::matches(bare, &exempt) {
                 rules.push(format!("{sign}{exempt}"));
                 break;
@@ -52,11 +53,13 @@ fn shared(one: &str, other: &str) -> Option<Vec<String>> {
     if pattern::matches(one, other) {
         return Some(vec![other.to_owned()]);
     }
-    let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
+    let one: Vec<char> = one.chars().collect();
+    let other: Vec<char> = other.chars().collect();
     // A cell holds the answer for the rests of the two patterns from its row and its column on.
     let mut table = vec![vec![Vec::<String>::new(); other.len() + 2]; one.len() + 2];
     for (row, column) in (0..=one.len()).rev().flat_map(|row| (0..=other.len()).rev().map(move |column| (row, column))) {
-        let (below, beside) = (&table[row + 1][column], &table[row][column + 1]);
+        let below = &table[row + 1][column];
+        let beside = &table[row][column + 1];
         let found = match (one.get(row), other.get(column)) {
             (None, None) => vec![String::new()],
             (Some('*'), Some('*')) => [after('*', below), after('*', beside)].concat(),

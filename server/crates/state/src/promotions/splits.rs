@@ -102,12 +102,10 @@ impl Split {
     /// Returns the name or the pattern in this cluster, as permissions are checked on it.
     pub fn local_name(&self, state: &ClusterState) -> String {
         match &self.shared {
-            Shared::Group { name, pattern, .. } => {
-                match state.groups.get(name) {
-                    Some(group) if self.is_promoted_here => group.local_pattern(),
-                    _ => pattern.clone(),
-                }
-            }
+            Shared::Group { name, pattern, .. } => match state.groups.get(name) {
+                Some(group) if self.is_promoted_here => group.local_pattern(),
+                _ => pattern.clone(),
+            },
             Shared::Index { promoted, former } => {
                 let here = if self.is_promoted_here { promoted } else { former };
                 state.live_index(&here.uuid).map_or(&here.name, |index| &index.name).clone()

@@ -95,9 +95,7 @@ pub fn owner_of<'n>(index: &str, name: &'n str) -> Option<&'n str> {
     let mut parts = rest.strip_prefix('_')?.split('_');
     match (parts.next()?, parts.next()) {
         (generation, None) if is_number(generation) => name.get(..index.len()),
-        (hash, Some(plain)) if is_number(hash.strip_prefix('-').unwrap_or(hash)) => {
-            name.get(..index.len() + hash.len() + plain.len() + 2)
-        }
+        (hash, Some(plain)) if is_number(hash.strip_prefix('-').unwrap_or(hash)) => name.get(..index.len() + hash.len() + plain.len() + 2),
         _ => None,
     }
 }

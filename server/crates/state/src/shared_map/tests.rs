@@ -9,11 +9,14 @@ use std::sync::Arc;
 fn it_has_the_entries_the_json_and_the_differences_of_a_btree_map() {
     for seed in 0..4 {
         let mut random = Facts::new(seed, 0);
-        let (mut map, mut model) = (SharedMap::<u64, Arc<u64>>::default(), BTreeMap::<u64, Arc<u64>>::new());
+        let mut map = SharedMap::<u64, Arc<u64>>::default();
+        let mut model = BTreeMap::<u64, Arc<u64>>::new();
         for round in 0..200 {
-            let (map_before, model_before) = (map.clone(), model.clone());
+            let map_before = map.clone();
+            let model_before = model.clone();
             for _ in 0..random.number() % 30 {
-                let (key, value) = (random.number() % 600, Arc::new(random.number()));
+                let key = random.number() % 600;
+                let value = Arc::new(random.number());
                 // The map grows in the first half. In the second, runs of keys go, and whole leaves with them.
                 match random.number() % 4 {
                     0 => assert_eq!(

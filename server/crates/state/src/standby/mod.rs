@@ -76,7 +76,9 @@ impl ClusterState {
         if STANDBY_ALLOWED_CLUSTERS.get(self).iter().any(|allowed| *allowed == peer.name || *allowed == peer.uuid) {
             return Ok(());
         }
-        let (name, uuid, here) = (&peer.name, &peer.uuid, &self.cluster_name);
+        let name = &peer.name;
+        let uuid = &peer.uuid;
+        let here = &self.cluster_name;
         Err(Error::Forbidden {
             reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{STANDBY_ALLOWED_CLUSTERS}] of [{here}]"),
         })

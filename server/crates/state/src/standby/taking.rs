@@ -27,7 +27,8 @@ impl Taking {
     pub fn plan(state: &ClusterState, group: &Group, there: &Definitions, mut members: BTreeSet<String>) -> Self {
         let mut after = state.clone();
         after.groups.insert(group.name.clone(), Arc::new(group.clone()));
-        let (own, mut taking) = (OwnEntries::of(&after), Self::default());
+        let own = OwnEntries::of(&after);
+        let mut taking = Self::default();
         for Difference { kind, name, mismatch } in there.differences(&Definitions::of(state, group)) {
             match Kind::named(&kind) {
                 _ if own.keeps(&kind, &name) => {}

@@ -51,7 +51,8 @@ pub(crate) struct Opened {
 
 impl Opened {
     fn new(services: &Services, context: &Context, outcomes: Outcomes) -> Self {
-        let (services, subject) = (services.clone(), context.subject.clone());
+        let services = services.clone();
+        let subject = context.subject.clone();
         let mut opened = Self { services, subject, readers: Vec::new(), failures: Vec::new(), clusters: None };
         for outcome in outcomes {
             match outcome {
@@ -73,7 +74,8 @@ impl Drop for Opened {
         if self.readers.is_empty() {
             return;
         }
-        let (services, readers) = (self.services.clone(), std::mem::take(&mut self.readers));
+        let services = self.services.clone();
+        let readers = std::mem::take(&mut self.readers);
         let context = Context { subject: self.subject.clone(), ..Context::background(Action("indices:data/read/search[free_context]")) };
         self.services.tasks.spawn("free-contexts", async move {
             // If this request is lost, the context expires.
@@ -129,7 +131,9 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
     let preference = Preference::parse(request.preference.as_deref())?;
     copies::check_search(services, &targets, &preference)?;
     let owner = Requester::of(services, context, remote_user).map(|requester| requester.owner());
-    let (request, preference, owner) = (&request, &preference, &owner);
+    let request = &request;
+    let preference = &preference;
+    let owner = &owner;
     let unconfirmed = Unconfirmed::among(&services.cluster.state(), context, targets.iter().map(|target| (&target.index, target.shard)));
     let opening = shards::in_slice(targets, request.slice.as_ref()).into_iter().map(|(target, position)| async move {
         let shard = OpenShard {

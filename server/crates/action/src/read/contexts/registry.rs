@@ -49,7 +49,9 @@ impl Kind {
     pub fn check_keep_alive(self, services: &Services, keep_alive: Duration) -> Result<()> {
         let setting = if self == Kind::PointInTime { &PIT_MAX_KEEP_ALIVE } else { &MAX_KEEP_ALIVE };
         let Some(limit) = setting.get(&services.cluster_settings()).filter(|limit| keep_alive > *limit) else { return Ok(()) };
-        let (asked, limit, key) = (format_time(keep_alive), format_time(limit), setting.definition().key);
+        let asked = format_time(keep_alive);
+        let limit = format_time(limit);
+        let key = setting.definition().key;
         Err(Error::illegal_argument(format!(
             "Keep alive for request ({asked}) is too large. It must be less than ({limit}). \
              This limit can be set by changing the [{key}] cluster level setting."
@@ -174,7 +176,9 @@ impl ReaderContexts {
         if let Some(counter) = kind.counter(&context.shard) {
             counter.opened();
         }
-        let (id, now, keep_alive) = (rng::next_u64(), clock::now(), keep_alive.unwrap_or(SEARCH_KEEP_ALIVE));
+        let id = rng::next_u64();
+        let now = clock::now();
+        let keep_alive = keep_alive.unwrap_or(SEARCH_KEEP_ALIVE);
         open.insert(id, Entry { kind, context: Arc::new(context), opened: now, used: now, keep_alive, pit: None });
         Ok(id)
     }
@@ -259,7 +263,8 @@ impl ReaderContexts {
 
 /// Starts the task that frees expired contexts, and those of deleted or closed indices.
 pub fn start(services: &Services) {
-    let (contexts, cluster) = (Arc::clone(&services.contexts), services.cluster.clone());
+    let contexts = Arc::clone(&services.contexts);
+    let cluster = services.cluster.clone();
     services.tasks.spawn("reader-contexts", async move {
         let mut states = cluster.watch();
         while clock::timeout(SWEEP_INTERVAL, states.changed()).await.is_none_or(|changed| changed.is_ok()) {

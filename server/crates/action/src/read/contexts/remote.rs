@@ -10,10 +10,10 @@ use super::requests::{ContextRequest, ContextResponse};
 use crate::Services;
 use crate::admin::resolve_index::{self, Resolved};
 use crate::ask::ask;
+use crate::decode::decode;
+use crate::preflights::remote_search;
 use crate::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
 use crate::read::permission;
-use crate::preflights::remote_search;
-use crate::decode::decode;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -113,7 +113,8 @@ pub(super) async fn forward(
             access::require_remote(&services.access, context, &[permission::SEARCH], &format!("{alias}:{name}"))?;
         }
     }
-    let (cluster, user) = (services.remotes.get(&services.cluster.state(), alias)?, user_of(context, host.named.as_deref()));
+    let cluster = services.remotes.get(&services.cluster.state(), alias)?;
+    let user = user_of(context, host.named.as_deref());
     decode(&send(&cluster, &RemoteRequest::Forward(host.node.clone(), request), user, context.remaining()).await?)
 }
 

@@ -127,7 +127,9 @@ async fn visible(reader: &ReaderContext, restriction: Option<Arc<Restriction>>, 
             Err(Error::named("security_exception", 403, "The user's document or field rules have changed since the scroll began"))
         }
         (_, Some(now)) => {
-            let (restriction, whole, settings) = (Arc::clone(&now), reader.searcher.clone(), Arc::clone(settings));
+            let restriction = Arc::clone(&now);
+            let whole = reader.searcher.clone();
+            let settings = Arc::clone(settings);
             let searcher = blocking::run_in(Lane::Requests, move || restriction.apply(&whole, &settings)).await?;
             *reader.restricted.lock() = Some((now, searcher.clone()));
             Ok(searcher)

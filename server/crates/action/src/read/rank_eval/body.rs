@@ -59,7 +59,8 @@ fn metric(value: &Value) -> Result<(Metric, usize)> {
     let only = value.as_object().filter(|fields| fields.len() == 1).and_then(|fields| fields.iter().next());
     let (name, value) = only.ok_or_else(|| Error::parsing("expected an object with exactly one metric"))?;
     let options = Object { name, value };
-    let (threshold, unknown) = (options.scalar(THRESHOLD)?.unwrap_or(1), options.scalar(UNKNOWN)?);
+    let threshold = options.scalar(THRESHOLD)?.unwrap_or(1);
+    let unknown = options.scalar(UNKNOWN)?;
     let flag = |key| options.scalar::<bool>(key).map(Option::unwrap_or_default);
     let (metric, known): (_, &[&str]) = match name.as_str() {
         "precision" => {

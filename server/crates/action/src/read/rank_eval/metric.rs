@@ -29,11 +29,13 @@ impl Metric {
         let filled = |unknown: Option<i32>| ranked.iter().map(|rating| rating.or(unknown).unwrap_or(0)).collect::<Vec<_>>();
         let (score, details) = match self {
             Metric::Precision { threshold, ignore_unlabeled } => {
-                let (found, retrieved) = (relevant(threshold), ranked.len() - if ignore_unlabeled { unrated } else { 0 });
+                let found = relevant(threshold);
+                let retrieved = ranked.len() - if ignore_unlabeled { unrated } else { 0 };
                 (ratio(found, retrieved), json!({"precision": {"relevant_docs_retrieved": found, "docs_retrieved": retrieved}}))
             }
             Metric::Recall { threshold } => {
-                let (found, existing) = (relevant(threshold), all.iter().filter(|rating| **rating >= threshold).count());
+                let found = relevant(threshold);
+                let existing = all.iter().filter(|rating| **rating >= threshold).count();
                 (ratio(found, existing), json!({"recall": {"relevant_docs_retrieved": found, "relevant_docs": existing}}))
             }
             Metric::MeanReciprocalRank { threshold } => {
@@ -43,7 +45,8 @@ impl Metric {
             Metric::DiscountedCumulativeGain { normalize, unknown } => {
                 all.sort_unstable_by(|a, b| b.cmp(a));
                 all.truncate(ranked.len());
-                let (gain, ideal) = (discounted_gain(&filled(unknown)), discounted_gain(&all));
+                let gain = discounted_gain(&filled(unknown));
+                let ideal = discounted_gain(&all);
                 if normalize && ideal != 0.0 {
                     (
                         gain / ideal,
@@ -75,7 +78,8 @@ fn discounted_gain(ratings: &[i32]) -> f64 {
 
 /// Models a user who reads down the list and stops at each hit with a probability that grows with its rating.
 fn expected_reciprocal_rank(ratings: &[i32], maximum: i32) -> f64 {
-    let (mut expected, mut still_reading) = (0.0, 1.0);
+    let mut expected = 0.0;
+    let mut still_reading = 1.0;
     for (rating, rank) in ratings.iter().zip(1_u32..) {
         let stops = gain(*rating) / f64::from(maximum).exp2();
         expected += still_reading * stops / f64::from(rank);

@@ -46,7 +46,8 @@ pub struct RatedHits {
 /// The body is invalid.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: RankEvalRequest) -> Result<RankEvalResponse> {
-    let (RankEvalRequest { search, body }, state) = (request, services.cluster.state());
+    let RankEvalRequest { search, body } = request;
+    let state = services.cluster.state();
     let spec = blocking::run_stoppable(Lane::Short, move || body::parse(&body, &state.scripts)).await?;
     let searches = spec
         .requests

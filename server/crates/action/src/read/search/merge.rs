@@ -54,7 +54,8 @@ impl Merged {
 
     pub(crate) fn finish(self) -> Result<SearchResponse> {
         let Self { mut response, failures, needs_all_shards } = self;
-        let (shards, failed) = (&mut response.shards, u32::try_from(failures.len()).unwrap_or(u32::MAX));
+        let shards = &mut response.shards;
+        let failed = u32::try_from(failures.len()).unwrap_or(u32::MAX);
         if failed > 0 && (failed >= shards.successful || needs_all_shards) {
             // A single-shard search combines both phases, so its failures are reported under the query phase.
             let phase = if shards.successful == 1 { "query" } else { "fetch" };
@@ -74,7 +75,9 @@ impl Merge<'_> {
         let (mut answered, shards) = self.checked(outcomes)?;
         answered.sort_by(|a, b| compare_shards(&source.sort, a.found.result.best_value.as_ref(), b.found.result.best_value.as_ref()));
         let mut response = SearchResponse { shards, named_queries_score: source.named_queries_score, ..SearchResponse::default() };
-        let (mut targets, mut results, mut suggested) = (Vec::new(), Vec::new(), Vec::new());
+        let mut targets = Vec::new();
+        let mut results = Vec::new();
+        let mut suggested = Vec::new();
         for ShardResult { index, shard, source, mut found } in answered {
             response.checkpoints.extend(found.checkpoint.map(|state| (index.clone(), shard, state)));
             if let Some(profile) = found.result.profile.take() {
@@ -95,7 +98,8 @@ impl Merge<'_> {
         response.terminated_early = (source.terminate_after != 0).then_some(reduced.terminated_early);
         response.total = reduced.total.map(|value| TotalHits { value, relation: reduced.relation });
         response.max_score = if targets.is_empty() { Some(0.0) } else { reduced.max_score };
-        let (page, mut top_docs) = (reduced.top_docs.len(), reduced.top_docs);
+        let page = reduced.top_docs.len();
+        let mut top_docs = reduced.top_docs;
         top_docs.extend(suggestions::top_docs(&suggested));
         let (mut hits, failures) = self.fetch(targets, top_docs, page).await;
         // A shard that has not failed leaves hits out only at the timeout.
@@ -112,7 +116,8 @@ impl Merge<'_> {
 
     /// Separates results from failures, and fails if the results cannot make a response.
     fn checked(&self, outcomes: Vec<Outcome>) -> Result<(Vec<ShardResult>, ShardsHeader)> {
-        let (mut answered, mut failures) = (Vec::with_capacity(outcomes.len()), Vec::new());
+        let mut answered = Vec::with_capacity(outcomes.len());
+        let mut failures = Vec::new();
         for outcome in outcomes {
             match outcome {
                 Ok(found) => answered.push(found),

@@ -117,7 +117,8 @@ impl Search<'_> {
             .filter(|(_, target)| restrictions.contains_key(&target.index.name))
             .for_each(|(node, _)| *node = None);
         let query = |target: &Target| {
-            let (index, shard) = (target.index.name.clone(), target.shard);
+            let index = target.index.name.clone();
+            let shard = target.shard;
             let target = Target { index: Arc::clone(&target.index), shard, source: boosts.apply(&target.source, &index) };
             async move {
                 let found = phases::query_any(asking, &target, restrictions.get(&index)).await?;

@@ -57,7 +57,8 @@ impl SearchRequest {
     /// Options that exclude each other.
     pub fn validate(&self) -> Result<()> {
         let source = &self.source;
-        let (scroll, pit) = (self.scroll.is_some(), source.pit.is_some());
+        let scroll = self.scroll.is_some();
+        let pit = source.pit.is_some();
         let is_inexact = source.track_total_hits.is_some_and(|track| track != TrackTotalHits::Exact);
         let conflicts = [
             (scroll && is_inexact, "disabling [track_total_hits] is not allowed in a scroll context"),

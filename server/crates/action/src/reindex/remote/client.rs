@@ -50,7 +50,8 @@ impl Client {
             key: REINDEX_KEY.explicit(&services.settings),
             setting_keys: [REINDEX_CERTIFICATE.to_string(), REINDEX_KEY.to_string()],
         };
-        let (folder, remote) = (services.authenticator.folder().to_owned(), remote.clone());
+        let folder = services.authenticator.folder().to_owned();
+        let remote = remote.clone();
         outside::read_files("the certificates of reindex", move || Self::open(remote, &files, &folder)).await
     }
 

@@ -93,7 +93,8 @@ impl RemoteScroll {
         let mut body = remote.search.clone();
         body.insert("size".into(), search.source.size().into());
         body.insert("version".into(), search.source.version.into());
-        let (client, indices) = (Client::new(services, remote).await?, search.indices.names.join(","));
+        let client = Client::new(services, remote).await?;
+        let indices = search.indices.names.join(",");
         let notices_loss = max_docs.is_none() && !body.contains_key("terminate_after");
         Ok(Self { client, indices, body, dialect: None, scroll_id: None, outstanding: 0, notices_loss, greetings: 0 })
     }
@@ -133,7 +134,8 @@ impl RemoteScroll {
             self.outstanding = total;
         }
         self.scroll_id = response.scroll_id.or(self.scroll_id.take());
-        let (hits, failures) = (response.hits.hits, self.failures(&response.shards));
+        let hits = response.hits.hits;
+        let failures = self.failures(&response.shards);
         self.outstanding = self.outstanding.saturating_sub(hits.len() as u64);
         if !hits.is_empty() && self.scroll_id.is_none() {
             return Err(not_a_search_response());
@@ -168,7 +170,8 @@ impl RemoteScroll {
 
     fn failures(&self, shards: &Value) -> Vec<ShardFailure> {
         let failure = |failure: &Value| {
-            let (reason, text) = (&failure["reason"], |value: &Value| value.as_str().map(|text| self.client.without_secrets(text)));
+            let reason = &failure["reason"];
+            let text = |value: &Value| value.as_str().map(|text| self.client.without_secrets(text));
             let name = text(&reason["type"]).unwrap_or_else(|| "exception".to_owned());
             ShardFailure {
                 shard: failure["shard"].as_u64().and_then(|shard| u32::try_from(shard).ok()).unwrap_or(0),

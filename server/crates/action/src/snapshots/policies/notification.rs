@@ -21,7 +21,8 @@ impl Notification {
     pub(super) fn of(policy: &Value) -> Result<Option<Self>> {
         let Some(notification) = policy.get("notification") else { return Ok(None) };
         object(notification, "notification", &["channel", "conditions"])?;
-        let (given, mut conditions) = (&notification["conditions"], Vec::new());
+        let given = &notification["conditions"];
+        let mut conditions = Vec::new();
         if !given.is_null() {
             object(given, "conditions", &CONDITIONS.map(|(name, _)| name))?;
         }

@@ -21,7 +21,8 @@ impl Retention {
     pub(super) fn parse(deletion: &Value) -> Result<Self> {
         let condition = &deletion["condition"];
         object(condition, "condition", &["max_age", "max_count", "min_count"])?;
-        let (max_age, max_count) = (time(condition, "max_age")?, positive(condition, "max_count")?);
+        let max_age = time(condition, "max_age")?;
+        let max_count = positive(condition, "max_count")?;
         let min_count = positive(condition, "min_count")?.unwrap_or(1);
         if max_age.is_none() && max_count.is_none() {
             return Err(Error::illegal_argument("Please provide max_age or max_count."));
@@ -42,7 +43,8 @@ impl Retention {
         };
         let stored =
             snapshots.iter().rev().filter(is_own).filter(|info| matches!(info.state, SnapshotState::Success | SnapshotState::Partial));
-        let (mut expired, mut complete) = (Vec::new(), 0);
+        let mut expired = Vec::new();
+        let mut complete = 0;
         for (newer, info) in (0..).zip(stored) {
             let age = Duration::from_millis(u64::try_from(now_millis.saturating_sub(info.header.start_millis)).unwrap_or(0));
             let is_due = self.max_count.is_some_and(|most| newer >= most) || self.max_age.is_some_and(|most| age > most);

@@ -34,7 +34,8 @@ enum End {
 pub(in crate::snapshots) async fn run(services: &Services, name: &str, workflow: Workflow) -> Result<()> {
     let state = services.cluster.state();
     let policy = Arc::clone(state.snapshots.policy(name)?);
-    let (latest, due) = (state.snapshots.execution(name, workflow).cloned(), next_time(&state, name, workflow));
+    let latest = state.snapshots.execution(name, workflow).cloned();
+    let due = next_time(&state, name, workflow);
     drop(state);
     let definition = Definition::parse(&policy.definition)?;
     let record = |latest: Option<i64>, execution: Execution| {
@@ -58,7 +59,8 @@ pub(in crate::snapshots) async fn run(services: &Services, name: &str, workflow:
         Some(snapshot) => clock::timeout(limit, Box::pin(take(services, &context, &definition, name, &snapshot))).await,
         None => clock::timeout(limit, Box::pin(expire(services, &context, &definition, name))).await,
     };
-    let (is_idle, has_not_begun) = (matches!(outcome, Some(Ok(End::Idle))), matches!(outcome, Some(Err(_))));
+    let is_idle = matches!(outcome, Some(Ok(End::Idle)));
+    let has_not_begun = matches!(outcome, Some(Err(_)));
     conclude(&mut execution, outcome);
     // A snapshot that has begun reports its own failure.
     if has_not_begun

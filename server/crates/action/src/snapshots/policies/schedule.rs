@@ -202,7 +202,21 @@ mod tests {
         ] {
             assert_eq!(cron(expression, zone).unwrap().next(millis(after)), Some(millis(expected)), "{expression} after {after}");
         }
-        for expression in ["* * * *", "60 * * * *", "*/0 * * * *", "5-1 * * * *", "0 0 30 2 *", "0 0 * * x", "/5 * * * *", "0 0 0 * * *", "@daily", "0 0 L * *", "0 0 15W * *", "0 0 * * 5#2", "0 0 ? * 1"] {
+        for expression in [
+            "* * * *",
+            "60 * * * *",
+            "*/0 * * * *",
+            "5-1 * * * *",
+            "0 0 30 2 *",
+            "0 0 * * x",
+            "/5 * * * *",
+            "0 0 0 * * *",
+            "@daily",
+            "0 0 L * *",
+            "0 0 15W * *",
+            "0 0 * * 5#2",
+            "0 0 ? * 1",
+        ] {
             assert!(cron(expression, "UTC").is_err(), "{expression}");
         }
     }

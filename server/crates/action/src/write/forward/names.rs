@@ -84,7 +84,6 @@ fn resolve_write_alias(state: &ClusterState, write: &mut DocumentWrite) -> Resul
     }
     let Some(index) = state.alias(&write.index).into_iter().find(|index| is_leaders_write_index(state, index, &write.index)) else {
         return Ok(());
-
     };
     if let Some(alias) = index.aliases.get(&write.index) {
         write.routing = alias.routing_for(&write.index, write.routing.take())?;

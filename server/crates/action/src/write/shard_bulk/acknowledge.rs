@@ -4,9 +4,9 @@
 
 use super::admission::require_in_sync_copies;
 use super::{Outcome, Writer};
+use crate::RefreshPolicy;
 use crate::write::followers::FollowerWait;
 use crate::write::{WriteResponse, WriteResult, refresh};
-use crate::RefreshPolicy;
 use tandem_common::{Error, Result, SeqNo, log};
 
 impl Writer<'_> {
@@ -51,7 +51,9 @@ impl Writer<'_> {
     pub(super) fn may_acknowledge(&self) -> Result<()> {
         self.services.cluster.check_lease()?;
         if self.services.indices.is_replaced(&(self.index.uuid.clone(), self.shard_number), &self.shard, self.primary_term) {
-            return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard was replaced", self.index.name, self.shard_number) });
+            return Err(Error::ShardNotReady {
+                reason: format!("[{}][{}] primary shard was replaced", self.index.name, self.shard_number),
+            });
         }
         require_in_sync_copies(&self.shard, &self.index, self.shard_number)
     }
@@ -69,7 +71,8 @@ impl Writer<'_> {
         }
 
         let cluster = &self.services.cluster;
-        let refreshed = refresh::everywhere(cluster, self.context, &self.index, self.shard_number, &self.shard, self.highest_written, policy).await;
+        let refreshed =
+            refresh::everywhere(cluster, self.context, &self.index, self.shard_number, &self.shard, self.highest_written, policy).await;
         match refreshed {
             Ok(()) if policy == RefreshPolicy::Immediate => {
                 for response in self.outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().ok()) {

@@ -46,7 +46,12 @@ pub(super) fn require_in_sync_copies(shard: &IndexShard, index: &IndexMetadata, 
 }
 
 /// Waits until as many copies have started as `wait_for_active_shards` asks for.
-pub(super) async fn wait_for_active_copies(cluster: &ClusterService, context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<()> {
+pub(super) async fn wait_for_active_copies(
+    cluster: &ClusterService,
+    context: &Context,
+    bulk: &ShardBulk,
+    wait_for: Option<&str>,
+) -> Result<()> {
     let configured = WAIT_FOR_ACTIVE_SHARDS.text(&bulk.index.settings);
     let wanted = match wait_for.unwrap_or(configured) {
         "all" => 1 + bulk.index.number_of_replicas(),

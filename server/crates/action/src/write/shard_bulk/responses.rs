@@ -1,15 +1,20 @@
 //! Builds the responses to the items of a shard bulk.
 
 use super::{ShardItem, Writer};
+use crate::ShardsHeader;
+use crate::read::get::{FoundDocument, GetResponse};
 use crate::write::update::ShownSource;
 use crate::write::{WriteResponse, WriteResult};
-use crate::read::get::{FoundDocument, GetResponse};
-use crate::ShardsHeader;
 use tandem_common::Result;
 use tandem_shard::WriteOutcome;
 
 impl Writer<'_> {
-    pub(super) fn response_of_write(&self, id: String, result: tandem_shard::WriteResult, shown: Option<ShownSource>) -> Result<WriteResponse> {
+    pub(super) fn response_of_write(
+        &self,
+        id: String,
+        result: tandem_shard::WriteResult,
+        shown: Option<ShownSource>,
+    ) -> Result<WriteResponse> {
         let found =
             FoundDocument { version: result.version, seq_no: result.seq_no, primary_term: result.op_term, routing: None, source: None };
         let get = match shown {

@@ -3,6 +3,8 @@
 
 use super::Writer;
 use super::acknowledge::reveals_documents;
+use crate::admin::put_mapping;
+use crate::monitor::slow_log::SlowWrites;
 use crate::write::chains::{ChainPlanner, Link};
 use crate::write::parsing::RunParser;
 use crate::write::route::should_retry;
@@ -10,8 +12,6 @@ use crate::write::runs::{PendingItem, Run};
 use crate::write::update::{Planned, ShownSource};
 use crate::write::update_script::UpdateScripts;
 use crate::write::{ANY_VERSION, DocumentAction, WriteResponse, pipelines};
-use crate::admin::put_mapping;
-use crate::monitor::slow_log::SlowWrites;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -187,7 +187,9 @@ impl Writer<'_> {
 
     /// Refuses an update whose source would not fit into the response, while that is still possible.
     fn require_room_to_show(&mut self, planned: &Planned) -> Result<()> {
-        let (Planned::Noop { shown: Some(source), .. } | Planned::Write { shown: Some(ShownSource { source, .. }), .. }) = planned else { return Ok(()) };
+        let (Planned::Noop { shown: Some(source), .. } | Planned::Write { shown: Some(ShownSource { source, .. }), .. }) = planned else {
+            return Ok(());
+        };
         let bytes = self.shown_bytes + source.len() as u64;
 
         // The other shard bulks may return as much, and the response copies it all. Only this one's sources are on this account for sure.

@@ -217,7 +217,8 @@ pub(super) fn alias<'a, T>(aliases: &'a [T], number: &str) -> Option<&'a T> {
 }
 
 fn classes(condition: &str) -> Vec<Class> {
-    let (mut letters, mut classes) = (condition.chars(), Vec::new());
+    let mut letters = condition.chars();
+    let mut classes = Vec::new();
     while let Some(letter) = letters.next() {
         classes.push(match letter {
             '.' => Class { letters: Box::default(), is_negated: true },

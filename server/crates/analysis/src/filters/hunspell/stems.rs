@@ -44,7 +44,8 @@ impl Dictionary {
 
     /// Returns the word, and how it may be spelled if its capitals are not its own.
     fn spellings(&self, word: String) -> Vec<String> {
-        let (case, title) = (Case::of(&word), self.affixes.titled(&word));
+        let case = Case::of(&word);
+        let title = self.affixes.titled(&word);
         let keeps_capital = word.starts_with('İ') && !self.affixes.is_turkic;
         let mut spellings = vec![word];
         let with_sharp_s = |word: String| if case == Case::Upper && self.affixes.sharp_s { sharp_s_spellings(&word) } else { vec![word] };
@@ -78,7 +79,8 @@ impl Dictionary {
     }
 
     fn remove_prefixes<'d>(&'d self, word: &str, removed: Removed<'d>, stems: &mut Vec<String>) {
-        let (affixes, side) = (&self.affixes, &self.affixes.prefixes);
+        let affixes = &self.affixes;
+        let side = &self.affixes.prefixes;
         for (text, rest) in (0..=side.longest).filter_map(|length| word.split_at_checked(length)) {
             for affix in self.rules(side, text, rest, removed).filter(|affix| affix.fits(affix.strip.chars().chain(rest.chars()))) {
                 let root = format!("{}{rest}", affix.strip);
@@ -101,7 +103,8 @@ impl Dictionary {
     }
 
     fn remove_suffixes<'d>(&'d self, word: &str, removed: Removed<'d>, stems: &mut Vec<String>) {
-        let (affixes, side) = (&self.affixes, &self.affixes.suffixes);
+        let affixes = &self.affixes;
+        let side = &self.affixes.suffixes;
         for (rest, text) in (0..=side.longest).filter_map(|length| word.split_at_checked(word.len().checked_sub(length)?)) {
             for affix in self.rules(side, text, rest, removed).filter(|affix| affix.fits(rest.chars().chain(affix.strip.chars()).rev())) {
                 let root = format!("{rest}{}", affix.strip);

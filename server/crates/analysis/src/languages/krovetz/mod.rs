@@ -87,10 +87,9 @@ fn plural(word: &str) -> Option<Outcome> {
 }
 
 fn participle(word: &str, ending: &str) -> Option<Outcome> {
-    let (stem, is_past) = (before(word, ending).filter(|stem| stem.len() > 2)?, ending == "ed");
-    if is_past
-        && let Some(stem) = before(stem, "i")
-    {
+    let stem = before(word, ending).filter(|stem| stem.len() > 2)?;
+    let is_past = ending == "ed";
+    if is_past && let Some(stem) = before(stem, "i") {
         return Some(first_root(stem, &["ie"]).map_or_else(|| root_or_guess(stem, "y"), Root));
     }
     if (0..stem.len()).all(|at| is_consonant(stem, at)) {

@@ -106,7 +106,9 @@ fn locale(section: &Section<'_>) -> Locale {
 /// Packs bytes into characters of 15 bits, which keeps their order. The last character says whether the one before holds a whole byte.
 /// OpenSearch shows keys in this form.
 fn packed(key: &[u8]) -> String {
-    let (mut out, mut bits, mut count) = (String::with_capacity(2 * key.len()), 0_u32, 0);
+    let mut out = String::with_capacity(2 * key.len());
+    let mut bits = 0_u32;
+    let mut count = 0;
     for byte in key {
         (bits, count) = ((bits << 8) | u32::from(*byte), count + 8);
         if count >= 15 {

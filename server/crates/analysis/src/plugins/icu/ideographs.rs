@@ -39,7 +39,9 @@ fn is_katakana(letter: char) -> bool {
 /// Returns the byte offsets at which the words of a text end.
 pub(super) fn word_ends(text: &str) -> Vec<usize> {
     // The dictionary is in NFKC. Each normalized character knows where its source begins.
-    let (mut letters, mut starts, mut start) = (Vec::new(), Vec::new(), 0);
+    let mut letters = Vec::new();
+    let mut starts = Vec::new();
+    let mut start = 0;
     for end in text.char_indices().skip(1).filter(|(_, letter)| !joins_previous(*letter)).map(|(at, _)| at).chain([text.len()]) {
         letters.extend(ComposingNormalizerBorrowed::new_nfkc().normalize(&text[start..end]).chars());
         starts.resize(letters.len(), start);

@@ -41,7 +41,8 @@ pub(super) fn analyzer(section: &Section<'_>) -> Result<Analyzer> {
 fn with_ranges(text: &str) -> String {
     let ranges = [("ASCII", r"\u0000-\u007F"), ("ascii", r"\u0000-\u007F"), ("Any", r"\u0000-\U0010FFFF"), ("any", r"\u0000-\U0010FFFF")];
     ranges.iter().fold(text.to_owned(), |text, (name, range)| {
-        let (within, beyond) = (format!("[{range}]"), format!("[^{range}]"));
+        let within = format!("[{range}]");
+        let beyond = format!("[^{range}]");
         let text = text.replace(&format!("[:{name}:]"), &within).replace(&format!(r"\p{{{name}}}"), &within);
         text.replace(&format!("[:^{name}:]"), &beyond).replace(&format!(r"\P{{{name}}}"), &beyond)
     })

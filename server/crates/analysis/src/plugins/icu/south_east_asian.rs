@@ -72,7 +72,9 @@ impl Splitter<'_> {
     /// Returns the ends of the words that begin at a place, the longest first, and how many letters were read to find them.
     fn candidates(&self, start: usize) -> (Vec<usize>, usize) {
         let DictionaryBreakData::ZeroTrie { alphabet, trie } = self.words else { unreachable!("the version of ICU4X is pinned") };
-        let (mut cursor, mut ends, mut read) = (trie.cursor(), Vec::new(), 0);
+        let mut cursor = trie.cursor();
+        let mut ends = Vec::new();
+        let mut read = 0;
         for letter in &self.letters[start..] {
             read += 1;
             let Some(byte) = alphabet.position(*letter).and_then(|position| u8::try_from(position).ok()) else { break };
@@ -110,7 +112,8 @@ impl Splitter<'_> {
     }
 
     fn word_end(&self, start: usize) -> usize {
-        let (letters, mut end) = (self.letters, self.known_end(start));
+        let letters = self.letters;
+        let mut end = self.known_end(start);
         if end < letters.len() && end - start < SHORT {
             let (following, read) = self.candidates(end);
             if following.is_empty() && (end == start || read < SHORT) {

@@ -130,7 +130,8 @@ fn touches_complex(run: &str, at: usize) -> bool {
 /// Returns the ends of words, counted from `start`. Digits stay with the words that they touch, so only the dictionary makes breaks.
 fn glued_word_ends(run: &str, start: usize) -> Vec<usize> {
     let run = &run[..run.ceil_char_boundary(start + 3 * LENGTH_MAX)];
-    let (mut ends, mut at) = (Vec::new(), start);
+    let mut ends = Vec::new();
+    let mut at = start;
     while let Some((_, end, kind)) = next_word(run, at, LENGTH_MAX).filter(|(next, _, kind)| *next == at && *kind != TokenKind::EMOJI) {
         if kind == TokenKind::SOUTH_EAST_ASIAN {
             ends.extend(south_east_asian::breaks(&run[at..end]).into_iter().map(|inner| at - start + inner));

@@ -136,7 +136,8 @@ pub(super) fn thai_to_latin(text: &str) -> String {
         by_rules(&rules.expect("the stages are compiled in"), &text)
     };
     let is_thai = |letter: char| matches!(letter, '\u{E01}'..='\u{E5B}');
-    let (mut out, mut rest) = (String::new(), text);
+    let mut out = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find(is_thai) {
         out.push_str(&rest[..start]);
         rest = &rest[start..];
@@ -154,7 +155,8 @@ fn nfc(text: &str) -> String {
 }
 
 fn title(text: &str) -> String {
-    let (mut out, mut is_in_word) = (String::new(), false);
+    let mut out = String::new();
+    let mut is_in_word = false;
     for letter in text.chars() {
         if is_in_word {
             out.extend(letter.to_lowercase());

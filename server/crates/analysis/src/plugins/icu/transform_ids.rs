@@ -83,7 +83,8 @@ fn illegal(id: &str) -> Error {
 }
 
 fn chain(id: &str, halves: impl Iterator<Item = Half>) -> Result<Chain> {
-    let (mut whole, mut steps) = (None, Vec::new());
+    let mut whole = None;
+    let mut steps = Vec::new();
     for Half { only, name } in halves {
         if !name.is_empty() {
             steps.push((only, step(&name.to_lowercase()).ok_or_else(|| illegal(&name))?));
@@ -99,12 +100,14 @@ fn chain(id: &str, halves: impl Iterator<Item = Half>) -> Result<Chain> {
 
 fn elements(id: &str) -> Result<Vec<Element>> {
     let written_out = with_ranges(id);
-    let (mut elements, mut rest) = (Vec::new(), written_out.trim());
+    let mut elements = Vec::new();
+    let mut rest = written_out.trim();
     while !rest.is_empty() {
         if elements.len() == STEPS_MAX {
             return Err(Error::illegal_argument(format!("a transform may have at most [{STEPS_MAX}] parts")));
         }
-        let (forward, mut reverse) = (half(&mut rest)?, None);
+        let forward = half(&mut rest)?;
+        let mut reverse = None;
         if let Some(inner) = rest.strip_prefix('(') {
             rest = inner;
             reverse = Some(half(&mut rest)?);
@@ -119,7 +122,8 @@ fn elements(id: &str) -> Result<Vec<Element>> {
 }
 
 fn half(rest: &mut &str) -> Result<Half> {
-    let (mut text, mut only) = (rest.trim_start(), None);
+    let mut text = rest.trim_start();
+    let mut only = None;
     if text.starts_with(['[', '\\']) {
         let (set, after) = leading_set(text)?;
         (only, text) = (Some(set), after);
@@ -180,7 +184,8 @@ pub(super) fn between_scripts(source: &str, target: &str) -> Option<Step> {
 
 fn step(name: &str) -> Option<Step> {
     let (source, target, variant) = parts(name);
-    let (source, target) = (tag(source), tag(target));
+    let source = tag(source);
+    let target = tag(target);
     let Some(variant) = variant else {
         if source == "any" {
             let is_script = || target == "latn" || rules(&format!("und-{target}-t-und-latn")).is_some();

@@ -16,7 +16,9 @@ pub(super) struct Width;
 
 impl CharFilter for Width {
     fn apply(&self, text: &str) -> Filtered {
-        let (mut out, mut rest, mut word) = (Rewritten::default(), text, Word::default());
+        let mut out = Rewritten::default();
+        let mut rest = text;
+        let mut word = Word::default();
         while let Some((at, letter)) = rest.char_indices().find(|(_, letter)| matches!(letter, '\u{FF01}'..='\u{FF9F}')) {
             out.keep(&rest[..at]);
             let after = at + letter.len_utf8();
@@ -62,7 +64,8 @@ impl CharFilter for IterationMarks {
     fn apply(&self, text: &str) -> Filtered {
         let mut letters: Vec<char> = text.chars().collect();
         // A row of marks repeats as many characters, but none from before `limit`: an earlier row, or the end of a sentence.
-        let (mut at, mut limit) = (0, 0);
+        let mut at = 0;
+        let mut limit = 0;
         while let Some(&letter) = letters.get(at) {
             let count = letters[at..].iter().take(at - limit).take_while(|letter| self.is_mark(**letter)).count();
             for position in at..at + count {

@@ -9,7 +9,8 @@ use tandem_common::{Error, Result, budget};
 impl Japanese {
     /// Returns the nodes of a stretch, each with how much more than the cheapest path the cheapest through it costs.
     fn detours(&self, lattice: &Lattice, text: &str, stretch: Stretch) -> Vec<(i32, Node)> {
-        let (start, end) = (stretch.start, stretch.last.end);
+        let start = stretch.start;
+        let end = stretch.last.end;
         let closing = (end == text.len()).then_some(0);
         let best = lattice.cost_on(&stretch.last, closing);
         // For each place, the words that begin there: their left context, and the cost from there to the end.

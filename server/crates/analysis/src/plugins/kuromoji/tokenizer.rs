@@ -103,7 +103,9 @@ impl Japanese {
 
     /// Returns the tokens of a stretch. A compound follows the first of its parts.
     fn cheapest_path(&self, lattice: &mut Lattice, text: &str, stretch: Stretch) -> Vec<Word> {
-        let (mut backwards, mut next, mut left_after) = (Vec::new(), Some(stretch.last), None);
+        let mut backwards = Vec::new();
+        let mut next = Some(stretch.last);
+        let mut left_after = None;
         // The compound whose parts are being read, and the number of tokens after it.
         let mut compound: Option<(Node, usize)> = None;
         while let Some(mut node) = next {

@@ -15,7 +15,8 @@ pub(super) fn read(section: &Section<'_>) -> Result<UserWords<Parts>> {
 }
 
 fn parse(lines: &[String]) -> Result<UserWords<Parts>> {
-    let (mut words, mut seen) = (Vec::new(), HashSet::new());
+    let mut words = Vec::new();
+    let mut seen = HashSet::new();
     for (number, line) in lines.iter().enumerate().filter(|(_, line)| !line.starts_with('#') && !line.trim().is_empty()) {
         budget::spend(16);
         let illegal = |why: String| Error::illegal_argument(format!("Illegal user dictionary entry {line} - {why}"));
@@ -27,7 +28,8 @@ fn parse(lines: &[String]) -> Result<UserWords<Parts>> {
         let text: String = text.split_ascii_whitespace().collect();
         let [parts, readings] = [parts, readings].map(|column| column.split_ascii_whitespace().collect::<Vec<_>>());
         if parts.len() != readings.len() {
-            let (parts, readings) = (parts.len(), readings.len());
+            let parts = parts.len();
+            let readings = readings.len();
             return Err(illegal(format!("the number of segmentations ({parts}) does not match the number of readings ({readings})")));
         }
         if parts.concat() != text {

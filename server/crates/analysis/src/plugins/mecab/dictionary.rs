@@ -93,7 +93,8 @@ impl Lexicon {
             if let Some((value, _)) = leaf
                 && text.is_char_boundary(length)
             {
-                let (first, count) = ((!value >> 8) as usize, (!value & 0xFF) as usize);
+                let first = (!value >> 8) as usize;
+                let count = (!value & 0xFF) as usize;
                 (first..first + count).filter_map(|number| self.entry(number)).for_each(|entry| visit(length, entry));
             }
         }
@@ -101,7 +102,8 @@ impl Lexicon {
 
     fn entry(&self, number: usize) -> Option<Entry> {
         let bytes = self.bytes.get(self.entries_at + ENTRY_BYTES * number..)?;
-        let (cost, id) = (u16_at(bytes, 6)?.cast_signed().into(), u32_at(bytes, 8)? as usize);
+        let cost = u16_at(bytes, 6)?.cast_signed().into();
+        let id = u32_at(bytes, 8)? as usize;
         Some(Entry { left: u16_at(bytes, 0)?, right: u16_at(bytes, 2)?, cost, origin: self.origin, id })
     }
 }
@@ -129,8 +131,10 @@ impl Dictionary {
     /// Reads the files. They are not mapped, because `mecab-dict-index` rewrites them in place.
     pub(in crate::plugins) fn load(folder: &Path) -> Result<Self, Unusable> {
         let read = |name: &str| bounded_fs::read(&folder.join(name));
-        let (known, unknown) = (Lexicon::new(read("sys.dic")?, Origin::Known)?, Lexicon::new(read("unk.dic")?, Origin::Unknown)?);
-        let (connections, characters) = (read("matrix.bin")?, read("char.bin")?);
+        let known = Lexicon::new(read("sys.dic")?, Origin::Known)?;
+        let unknown = Lexicon::new(read("unk.dic")?, Origin::Unknown)?;
+        let connections = read("matrix.bin")?;
+        let characters = read("char.bin")?;
         let [right_ids, left_ids] = [0, 2].map(|at| usize::from(u16_at(&connections, at).unwrap_or(0)));
         let class_count = u32_at(&characters, 0).unwrap_or(0) as usize;
         if connections.len() != 4 + 2 * right_ids * left_ids || characters.len() != 4 + NAME_BYTES * class_count + 4 * 0xFFFF {

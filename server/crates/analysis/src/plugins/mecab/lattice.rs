@@ -52,7 +52,8 @@ impl Lattice {
         self.ends.iter_mut().take(self.farthest - self.start + 1).for_each(Vec::clear);
         (self.start, self.farthest) = (start, start);
         self.push(Node { cost: 0, ..self.last });
-        let (mut at, mut length) = (start, 0);
+        let mut at = start;
+        let mut length = 0;
         self.last = loop {
             let Some(letter) = text.get(at..).and_then(|rest| rest.chars().next()) else {
                 break self.cheapest(text.len(), Some(0))?.1;

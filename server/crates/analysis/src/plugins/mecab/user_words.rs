@@ -45,7 +45,9 @@ impl<T> UserWords<T> {
 
     /// Returns the lengths and numbers of the words that `text` begins with, the shortest first.
     pub(in crate::plugins) fn prefixes(&self, text: &str) -> Vec<(usize, usize)> {
-        let (mut found, mut first, mut alike) = (Vec::new(), 0, self.0.as_slice());
+        let mut found = Vec::new();
+        let mut first = 0;
+        let mut alike = self.0.as_slice();
         for (at, byte) in text.bytes().enumerate() {
             budget::tick();
             let lower = alike.partition_point(|(word, _)| word.as_bytes().get(at) < Some(&byte));

@@ -103,7 +103,8 @@ struct Reading<'t> {
 
 impl Stretches for Reading<'_> {
     fn fill(&mut self, text: &str, out: &mut Queue) -> bool {
-        let (Reading { settings, lattice }, mut user_until) = (self, 0);
+        let Reading { settings, lattice } = self;
+        let mut user_until = 0;
         let Some(stretch) = lattice.advance(text, |lattice, at| settings.extend(lattice, text, at, &mut user_until)) else { return false };
         let backwards: Vec<Node> = std::iter::successors(Some(stretch.last), |node| lattice.before(node)).collect();
         backwards.iter().rev().for_each(|node| settings.push_tokens(text, node, out));
@@ -146,10 +147,13 @@ impl Korean {
     /// Returns the length and class of the unknown word that `text` begins with: letters of one script, digits, or punctuation.
     fn unknown_word(&self, text: &str, first: char) -> (usize, Class) {
         let sort = |letter: char| (is_punctuation(letter), category(letter) == GeneralCategory::DecimalNumber);
-        let (mut length, mut class, mut script, first_sort) =
-            (first.len_utf8(), self.dictionary.class(first), script_of(first), sort(first));
+        let mut length = first.len_utf8();
+        let mut class = self.dictionary.class(first);
+        let mut script = script_of(first);
+        let first_sort = sort(first);
         for letter in text.chars().take(if class.groups { UNKNOWN_LENGTH_MAX } else { 1 }).skip(1) {
-            let (its_script, its_class) = (script_of(letter), self.dictionary.class(letter));
+            let its_script = script_of(letter);
+            let its_class = self.dictionary.class(letter);
             let fits =
                 script.is_none() || its_script.is_none() || script == its_script || category(letter) == GeneralCategory::NonspacingMark;
             if !fits || sort(letter) != first_sort || !its_class.groups {

@@ -47,7 +47,8 @@ impl Rule {
 impl BeiderMorse {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
         let refused = |what: &str, value: &str| Error::illegal_argument(format!("No matching {what} [{value}] for beider morse encoder"));
-        let (rule_type, name_type) = (section.text("rule_type").unwrap_or("approx"), section.text("name_type").unwrap_or("generic"));
+        let rule_type = section.text("rule_type").unwrap_or("approx");
+        let name_type = section.text("name_type").unwrap_or("generic");
         if !matches!(rule_type.to_lowercase().as_str(), "approx" | "exact") {
             return Err(refused("rule type", rule_type));
         }
@@ -63,7 +64,8 @@ impl BeiderMorse {
     }
 
     pub(super) fn encode(&self, text: &str) -> Vec<String> {
-        let (mut pending, mut codes) = (vec![(text.to_lowercase(), self.languages)], Vec::new());
+        let mut pending = vec![(text.to_lowercase(), self.languages)];
+        let mut codes = Vec::new();
         while let Some((text, languages)) = pending.pop() {
             budget::spend(text.len());
             let spaced = text.replace('-', " ");
@@ -112,7 +114,9 @@ impl BeiderMorse {
 
     /// Reads a text from left to right with the rules of a file. `unmatched` treats a letter that no rule fits.
     fn apply(&self, file: &str, (text, languages): &Phoneme, unmatched: fn(&mut String, char)) -> Vec<Phoneme> {
-        let (rules, mut phonemes, mut at) = (self.rules.files.get(file), vec![(String::new(), *languages)], 0);
+        let rules = self.rules.files.get(file);
+        let mut phonemes = vec![(String::new(), *languages)];
+        let mut at = 0;
         while let Some(letter) = text[at..].chars().next() {
             budget::spend(16);
             let Some(rule) = rules.and_then(|rules| rules.get(&letter)?.iter().find(|rule| rule.fits(text, at))) else {

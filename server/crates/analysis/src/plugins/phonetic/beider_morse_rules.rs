@@ -40,7 +40,8 @@ pub(super) struct NameRules {
 /// Returns the words of each line, without comments and quotes.
 fn rows(folder: &Path, name: &str) -> Result<Vec<Vec<String>>, Unusable> {
     let bytes = bounded_fs::read(&folder.join(format!("{name}.txt")))?;
-    let (mut rows, mut is_comment) = (Vec::new(), false);
+    let mut rows = Vec::new();
+    let mut is_comment = false;
     for line in String::from_utf8_lossy(&bytes).lines().map(str::trim) {
         if is_comment || line.starts_with("/*") {
             is_comment = !line.ends_with("*/");
@@ -119,7 +120,8 @@ impl NameRules {
         let mut reader = Reader { folder, rules, compiled: HashMap::new() };
         for row in rows(folder, &format!("{kind}_lang"))? {
             let [pattern, languages, accepts] = row.as_slice() else { return Err(format!("[{kind}_lang.txt] is malformed").into()) };
-            let (pattern, languages) = (reader.regex(pattern.clone())?, reader.languages(languages));
+            let pattern = reader.regex(pattern.clone())?;
+            let languages = reader.languages(languages);
             reader.rules.hints.push((pattern, if accepts == "true" { languages } else { !languages }));
         }
         let of_languages = names.iter().flat_map(|name| ["rules", "approx", "exact"].map(|stage| format!("{stage}_{name}")));

@@ -48,7 +48,8 @@ impl Koelner {
     }
 
     fn spellings(&self, name: &str) -> Vec<String> {
-        let (mut spellings, mut at) = (vec![String::new()], 0);
+        let mut spellings = vec![String::new()];
+        let mut at = 0;
         while let Some(rest) = name.get(at..).filter(|rest| !rest.is_empty()) {
             let find = |letters: &str| match (letters.strip_prefix('^'), letters.strip_suffix('$')) {
                 (Some(first), _) => (at == 0 && rest.starts_with(first)).then_some(0),

@@ -37,7 +37,8 @@ pub(super) struct Phonetic {
 
 impl Phonetic {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
-        let (name, mut keeps_original) = (section.text("encoder").unwrap_or("metaphone"), !section.flag("replace", true)?);
+        let name = section.text("encoder").unwrap_or("metaphone");
+        let mut keeps_original = !section.flag("replace", true)?;
         let codes = match name.to_lowercase().as_str() {
             "metaphone" => Codes::One(metaphone),
             "soundex" => Codes::One(soundex),

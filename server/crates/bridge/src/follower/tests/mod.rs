@@ -66,7 +66,8 @@ impl Run {
 
     /// Follows until the checkpoint is the leader's end.
     fn catch_up(&mut self) -> Result<()> {
-        let (occasion, end) = (if self.below(2) == 0 { Occasion::Drain } else { Occasion::Tick }, self.model.0.borrow().max_seq_no());
+        let occasion = if self.below(2) == 0 { Occasion::Drain } else { Occasion::Tick };
+        let end = self.model.0.borrow().max_seq_no();
         for _ in 0..CALM_ROUNDS {
             self.round(occasion, Sweeping::Allowed)?;
             if self.rounds.checkpoint() == end {

@@ -47,7 +47,8 @@ impl World {
         world.ids = [3, 20, 80][world.below(3) as usize];
         world.deletes = [0, 20, 50][world.below(3) as usize];
         world.is_refreshing = world.below(4) > 0;
-        let (numbers, sources) = (world.below(20), 1 + world.below(2) * 4);
+        let numbers = world.below(20);
+        let sources = 1 + world.below(2) * 4;
         for seq_no in 0..numbers {
             let hits = (0..sources).map(|source| world.hit(seq_no as i64, seq_no * sources + source, 1)).collect();
             world.log.push(hits);
@@ -99,7 +100,9 @@ impl World {
     }
 
     fn write(&mut self) {
-        let (id, seq_no, version) = (self.below(self.ids), self.max_seq_no() + 1, 1 + self.below(5) as i64);
+        let id = self.below(self.ids);
+        let seq_no = self.max_seq_no() + 1;
+        let version = 1 + self.below(5) as i64;
         let mut hit = self.hit(seq_no, id, version);
         if self.below(100) < self.deletes {
             hit.source.clear();
@@ -196,7 +199,8 @@ fn buckets(numbers: impl Iterator<Item = i64>, interval: i64) -> Buckets {
 impl Leader for Model {
     async fn poll(&self) -> Result<Poll> {
         let world = self.request()?;
-        let (node, history) = (world.node.to_string(), if world.hides_commit { String::new() } else { world.history.to_string() });
+        let node = world.node.to_string();
+        let history = if world.hides_commit { String::new() } else { world.history.to_string() };
         Ok(Poll { node, history, checkpoint: world.checkpoint, max_seq_no: world.max_seq_no(), documents: 0 })
     }
 

@@ -21,7 +21,8 @@ pub(super) fn differ(path: &str, old: &Value, new: &Value, part: Part<'_>, size:
     }
     let request = part.request;
     let number = |key: &str| request[key].as_u64().or_else(|| request[key].as_str()?.parse().ok());
-    let (from, length) = (number("from").unwrap_or(0), theirs.len() as u64);
+    let from = number("from").unwrap_or(0);
+    let length = theirs.len() as u64;
     let has_more = length >= number("size").unwrap_or(size) && total.is_none_or(|total| total > from.saturating_add(length));
 
     let of_order = |(place, (old, new)): (usize, (&Value, &Value))| in_rank(&format!("{path}[{place}]"), old, new, part);
@@ -40,7 +41,8 @@ pub(super) fn differ(path: &str, old: &Value, new: &Value, part: Part<'_>, size:
 
 /// The share of the old cluster's hits that are among ours, unless all are and they have the same score.
 pub(in crate::migrate) fn overlap(search: &Value, old: &Value, new: &Value) -> Option<f64> {
-    let (theirs, ours) = (old["hits"]["hits"].as_array()?, new["hits"]["hits"].as_array()?);
+    let theirs = old["hits"]["hits"].as_array()?;
+    let ours = new["hits"]["hits"].as_array()?;
     let is_ranked = theirs.windows(2).any(|pair| pair[0]["_score"] != pair[1]["_score"]);
     let theirs = identities(theirs, search);
     let common = theirs.intersection(&identities(ours, search)).count();

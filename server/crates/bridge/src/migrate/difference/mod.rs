@@ -62,7 +62,8 @@ fn differ(path: &str, old: &Value, new: &Value, part: Part<'_>) -> Option<String
 
 /// Compares two objects. A key that only one of them has is a difference, even if its value is null.
 fn of_members(path: &str, old: &Value, new: &Value, part: Part<'_>) -> Option<String> {
-    let (theirs, ours) = (old.as_object()?, new.as_object()?);
+    let theirs = old.as_object()?;
+    let ours = new.as_object()?;
     theirs.keys().chain(ours.keys().filter(|key| !theirs.contains_key(*key))).find_map(|key| {
         let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
         let below = part.below(key, old, new);

@@ -174,7 +174,8 @@ fn the_rest_of_a_response_is_compared_but_for_how_it_was_run() {
         ("suggest/c", completions(["1", "2"]), completions(["2", "1"]), true),
         ("suggest/c", completions(["1", "2"]), completions(["1", "3"]), false),
     ] {
-        let (old, new) = (under(path, old), under(path, new));
+        let old = under(path, old);
+        let new = under(path, new);
         assert_eq!(found(&search, &old, &new).is_none(), is_same, "{old}, {new}");
     }
     assert_eq!(found(&search, &json!({}), &json!({"ext": 1})).as_deref(), Some("ext: nothing there, [1] here"));

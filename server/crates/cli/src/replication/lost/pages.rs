@@ -58,7 +58,8 @@ pub(super) fn add_retired(page: &mut Page, api: &Api, listing: &LostListJson) {
 pub(super) fn definitions(api: &Api, all: &[LostDefinitionJson]) -> Page {
     let mut page = Page::default();
     for one in all {
-        let (id, is_conflict) = (quoted(&one.id), one.conflict);
+        let id = quoted(&one.id);
+        let is_conflict = one.conflict;
         let (state, verb) = match (one.deletion, is_conflict) {
             (true, _) => ("this cluster deleted it; the leader missed that, or has created it again", "delete: "),
             (false, true) => ("the leader has another version", "restore:"),

@@ -69,7 +69,8 @@ impl Switch {
         if left > 0 && !self.consent.is_given(&self.common_plan(&parts, clusters), output)? {
             return Ok(failure_if(!parts.refused.is_empty()));
         }
-        let (mut json, mut interruption) = (Value::Null, Interruption::listen()?);
+        let mut json = Value::Null;
+        let mut interruption = Interruption::listen()?;
         json["indices"] = Value::Array(Vec::new());
         for (at, part) in parts.planned.iter().enumerate() {
             let later: Vec<String> =
@@ -99,7 +100,8 @@ impl Switch {
     }
 
     async fn plan_all(&self, verb: &str, clusters: &Clusters, groups: &BTreeMap<String, Known>, mut body: Value) -> Result<Parts> {
-        let (mut parts, mut excepted) = (Parts::default(), Vec::new());
+        let mut parts = Parts::default();
+        let mut excepted = Vec::new();
         for (name, known) in groups {
             // A group that is known here finds its own connection, which tells whether --from means it.
             let finds_alias = clusters.there.is_none() && *known == Known::Here;
@@ -144,7 +146,8 @@ impl Switch {
         all.warnings.extend(parts.refused.iter().map(|(group, error)| refusal(group.as_deref(), error)));
         all.warnings.extend(parts.elsewhere.iter().cloned());
         for part in parts.planned.iter().filter(|part| !part.is_done()) {
-            let (plan, label) = (self.plan(&part.planned, &clusters.here.name, clusters.there.is_some()), label(part.group()));
+            let plan = self.plan(&part.planned, &clusters.here.name, clusters.there.is_some());
+            let label = label(part.group());
             all.subject.append(&plan.subject);
             all.steps.extend(plan.steps.iter().map(|step| format!("For {label}: {step}")));
             for warning in plan.warnings {

@@ -210,7 +210,8 @@ impl Contender {
 
     /// A candidate that may have forgotten a vote learns from the witness what the two have agreed, and the rest from its caller.
     fn assure(&self, candidacy: Candidacy<'_>) -> Option<Step> {
-        let (acquaintance, own) = (&candidacy.vote.acquaintance, self.introduction.own.as_ref()?);
+        let acquaintance = &candidacy.vote.acquaintance;
+        let own = self.introduction.own.as_ref()?;
         let is_informed = acquaintance.is_unsure(own) && self.introduction.has_told_all(&candidacy.record().terms.witness.uuid);
         is_informed.then(|| Step::Commit(Change::Assure(acquaintance.assurance(own))))
     }
@@ -231,7 +232,8 @@ impl Contender {
     /// Returns the next revision, if the follower has a new incarnation or a clone. Unless it has only restarted, it leaves the in-sync
     /// set.
     fn with_follower(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Record> {
-        let (record, other) = (candidacy.record(), candidacy.other());
+        let record = candidacy.record();
+        let other = candidacy.other();
         let before = record.incarnations.get(other).copied();
         let known = if situation.hears_other { candidacy.vote.acquaintance.contenders.get(other) } else { None };
         let mut named = match known.filter(|known| before.is_none_or(|before| before.mark.id != known.id())) {
@@ -279,7 +281,8 @@ impl Contender {
 
     /// Returns the holder's next step. The holder changes the record only after a quorum has stored the current version.
     fn hold(&self, candidacy: Candidacy<'_>, situation: &Situation, now: Instant) -> Option<Step> {
-        let (record, lead) = (candidacy.record(), candidacy.lead);
+        let record = candidacy.record();
+        let lead = candidacy.lead;
         let is_stored = self.renewals.have_stored(record);
         if is_stored && (!candidacy.is_settled() || lead.is_forced) {
             return Some(Step::Commit(Change::Settle(record.version())));
@@ -303,7 +306,8 @@ impl Contender {
     /// Returns the next step in the `Open` phase. Removing an in-sync standby has priority, because writes are blocked until that is
     /// stored.
     fn lead(&self, candidacy: Candidacy<'_>, situation: &Situation) -> Option<Step> {
-        let (record, lead) = (candidacy.record(), candidacy.lead);
+        let record = candidacy.record();
+        let lead = candidacy.lead;
         let is_in_sync = record.in_sync.contains(candidacy.other());
         let fence = (situation.fenced < lead.fence).then_some(Step::Fence(lead.fence));
         let wanted = lead.wanted.as_ref().filter(|wanted| **wanted != record.terms);

@@ -45,7 +45,8 @@ struct Witness {
 impl Witness {
     /// East leads with a lease of 6 s, and the first incarnation of west is in sync.
     fn new() -> Self {
-        let (peer, lease) = (|uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() }, Duration::from_secs(6));
+        let peer = |uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() };
+        let lease = Duration::from_secs(6);
         let terms = Terms {
             mode: Mode::Automatic,
             witness: peer("w"),
@@ -94,7 +95,8 @@ impl Witness {
 
 #[test]
 fn a_restart_is_no_clone_even_if_a_request_of_its_predecessor_arrives_late() {
-    let (mut witness, mut before) = (Witness::new(), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut before = Running::first("west");
     witness.hear_long([&mut before]);
     let mut after = before.started_as(2);
     assert_eq!(witness.hear_long([&mut after]), [None]);
@@ -105,7 +107,8 @@ fn a_restart_is_no_clone_even_if_a_request_of_its_predecessor_arrives_late() {
 
 #[test]
 fn a_follower_from_before_what_the_voter_has_heard_is_not_in_sync() {
-    let (mut witness, mut real) = (Witness::new(), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut real = Running::first("west");
     witness.hear_long([&mut real]);
     real.caller.presence.version += 1;
     witness.hear(&mut real);
@@ -120,14 +123,16 @@ fn a_follower_from_before_what_the_voter_has_heard_is_not_in_sync() {
 
 #[test]
 fn neither_of_two_running_followers_gets_a_vote_until_one_is_kept() {
-    let (mut witness, mut real) = (Witness::new(), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut real = Running::first("west");
     witness.hear_long([&mut real]);
     let mut clone = real.started_as(2);
     assert_eq!(witness.hear_long([&mut real, &mut clone]), [Some(Objection::Cloned), Some(Objection::Barred)]);
     assert_eq!(witness.clones(), [Clones { cluster: "west".into(), heard: "at-1".into(), barred: "at-2".into() }]);
 
     witness.voter = Voter::new(99);
-    let (mut real, mut clone) = (real.started_as(3), clone.started_as(4));
+    let mut real = real.started_as(3);
+    let mut clone = clone.started_as(4);
     assert_eq!(witness.hear_long([&mut clone, &mut real]), [Some(Objection::Barred), Some(Objection::Cloned)], "all have restarted");
     Arc::make_mut(&mut real.caller.presence.incarnations).kept_millis = 5;
     assert_eq!(witness.hear_long([&mut real, &mut clone]), [None, Some(Objection::Barred)]);
@@ -136,7 +141,8 @@ fn neither_of_two_running_followers_gets_a_vote_until_one_is_kept() {
 
 #[test]
 fn a_clone_that_is_kept_bars_its_original_and_is_not_in_sync_yet() {
-    let (mut witness, mut real) = (Witness::new(), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut real = Running::first("west");
     witness.hear_long([&mut real]);
     let mut clone = real.started_as(2);
     witness.hear_long([&mut real, &mut clone]);
@@ -146,7 +152,9 @@ fn a_clone_that_is_kept_bars_its_original_and_is_not_in_sync_yet() {
 
 #[test]
 fn a_witness_that_a_contender_has_known_further_along_votes_only_once_it_has_heard_both() {
-    let (mut witness, mut east, mut west) = (Witness::new(), Running::first("east"), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut east = Running::first("east");
+    let mut west = Running::first("west");
     let copy = Running::first("w").started_as(2).caller.presence;
     witness.own.version += 1;
     witness.hear_long([&mut east, &mut west]);
@@ -157,7 +165,9 @@ fn a_witness_that_a_contender_has_known_further_along_votes_only_once_it_has_hea
 
 #[test]
 fn a_leader_that_one_voter_bars_has_no_lease_until_it_is_kept() {
-    let (record, now, mut east) = (Witness::new().record, clock::now(), Running::first("east"));
+    let record = Witness::new().record;
+    let now = clock::now();
+    let mut east = Running::first("east");
     let mut renewals = Renewals::default();
     let reply = |objection: Option<Objection>| {
         let remarks = Remarks { objection, ..Remarks::default() };
@@ -181,7 +191,8 @@ fn a_leader_that_one_voter_bars_has_no_lease_until_it_is_kept() {
 
 #[test]
 fn a_witness_that_is_upgraded_last_learns_the_incarnations_of_the_record_that_it_has() {
-    let (mut witness, mut west) = (Witness::new(), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut west = Running::first("west");
     let stripped = Record { incarnations: BTreeMap::new(), ..Record::clone(&witness.record) };
     witness.leads.apply("w", "id", &Change::Learn(Arc::new(stripped))).unwrap();
     witness.hear(&mut west);
@@ -190,7 +201,9 @@ fn a_witness_that_is_upgraded_last_learns_the_incarnations_of_the_record_that_it
 
 #[test]
 fn a_record_that_has_lost_its_incarnations_on_the_way_keeps_the_known_ones_until_the_holder_is_heard() {
-    let (mut witness, mut east, mut west) = (Witness::new(), Running::first("east"), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut east = Running::first("east");
+    let mut west = Running::first("west");
     witness.hear(&mut west);
     let mut next = Record { incarnations: BTreeMap::new(), ..witness.record.revised() };
     witness.leads.apply("w", "id", &Change::Learn(Arc::new(next.clone()))).unwrap();
@@ -207,7 +220,8 @@ fn a_record_that_has_lost_its_incarnations_on_the_way_keeps_the_known_ones_until
 
 #[test]
 fn a_voter_does_not_store_the_version_of_a_follower_that_has_only_stored_those_of_others() {
-    let (mut witness, mut west) = (Witness::new(), Running::first("west"));
+    let mut witness = Witness::new();
+    let mut west = Running::first("west");
     let stored = |witness: &Witness| witness.leads.votes["id"].acquaintance.contenders["west"].presence.version;
     witness.hear(&mut west);
     (west.caller.presence.version, west.caller.presence.notes) = (1, 1);

@@ -88,7 +88,8 @@ struct Link {
 impl Election {
     /// Returns the requests that are due. A voter is asked once per `interval`.
     pub(super) fn due(&mut self, record: &Arc<Record>, interval: Duration, now: Instant) -> Vec<Request> {
-        let (ask, mut requests) = (self.ask(), Vec::new());
+        let ask = self.ask();
+        let mut requests = Vec::new();
         for voter in record.voters() {
             let is_done = |link: &Link| {
                 link.is_waiting || (ask != Ask::PreVote && link.granted.is_some()) || link.asked.is_some_and(|asked| now < asked + interval)

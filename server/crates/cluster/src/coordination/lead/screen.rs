@@ -70,12 +70,15 @@ impl Screen {
 
     /// Judges a request of the candidate `uuid` to the voter `me`.
     pub(super) fn judge(&mut self, vote: &Vote, me: &str, uuid: &str, caller: &Caller, now: Instant) -> Verdict {
-        let (began, this, presence) = (*self.began.get_or_insert(now), self.note(uuid, caller, now), &caller.presence);
+        let began = *self.began.get_or_insert(now);
+        let this = self.note(uuid, caller, now);
+        let presence = &caller.presence;
         let store = |known: Known| Verdict::Store(Change::Know(uuid.to_owned(), Box::new(known)));
         let Some(known) = vote.acquaintance.contenders.get(uuid) else {
             return store(Known { serial: 1, presence: presence.clone(), ..Known::default() });
         };
-        let (present, stored) = (self.sighting(uuid, known.id()), known.presence.mark());
+        let present = self.sighting(uuid, known.id());
+        let stored = known.presence.mark();
         let heard = present.map(|present| present.mark).filter(|mark| mark.version > stored.version).unwrap_or(stored);
         if presence.incarnations.kept_millis > known.presence.incarnations.kept_millis && self.is_fresh(caller) {
             return store(known.keeping(presence, heard));
@@ -113,7 +116,8 @@ impl Screen {
     }
 
     fn note(&mut self, uuid: &str, caller: &Caller, now: Instant) -> Sighting {
-        let (mark, alive) = (caller.presence.mark(), self.echoed(caller));
+        let mark = caller.presence.mark();
+        let alive = self.echoed(caller);
         self.count += 1;
         let mut this = Sighting { mark, first: self.count, last: self.count, alive, at: now };
         if let Some(before) = self.sighting(uuid, mark.id) {

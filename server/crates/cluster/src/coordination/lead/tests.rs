@@ -55,7 +55,8 @@ impl Witness {
 
 #[test]
 fn a_holder_that_receives_no_replies_does_not_block_the_voter() {
-    let (mut witness, record) = (Witness::new(), record());
+    let mut witness = Witness::new();
+    let record = record();
     assert!(witness.ask(0, "east", &record, Ask::Renew(7)).is_granted);
     assert!(!witness.ask(10, "east", &record, Ask::Renew(7)).is_granted);
     assert!(!witness.ask(16, "west", &record, Ask::Vote(2)).is_granted);
@@ -65,7 +66,8 @@ fn a_holder_that_receives_no_replies_does_not_block_the_voter() {
 
 #[test]
 fn a_new_cluster_manager_waits_a_whole_lease_unless_the_lead_is_released() {
-    let (mut witness, record) = (Witness::new(), record());
+    let mut witness = Witness::new();
+    let record = record();
     witness.ask(0, "east", &record, Ask::Renew(7));
     witness.voter = Voter::new(9);
     assert!(!witness.ask(100, "west", &record, Ask::PreVote).is_granted);
@@ -76,7 +78,8 @@ fn a_new_cluster_manager_waits_a_whole_lease_unless_the_lead_is_released() {
 #[test]
 fn an_old_record_neither_replaces_a_newer_one_nor_wins_a_vote() {
     let longer = Record { in_sync: ["east".to_owned(), "west".to_owned()].into(), ..record() };
-    let (mut witness, shorter) = (Witness::new(), record().revised());
+    let mut witness = Witness::new();
+    let shorter = record().revised();
     witness.ask(0, "east", &shorter, Ask::Renew(7));
     assert!(!witness.ask(1, "east", &longer, Ask::Renew(8)).is_granted);
     let reply = witness.ask(100, "west", &longer, Ask::Vote(2));
@@ -85,7 +88,8 @@ fn an_old_record_neither_replaces_a_newer_one_nor_wins_a_vote() {
 
 #[test]
 fn a_voter_answers_only_the_contenders_of_the_record_that_it_has_stored() {
-    let (mut witness, record) = (Witness::new(), record());
+    let mut witness = Witness::new();
+    let record = record();
     witness.ask(0, "east", &record, Ask::PreVote);
     let check = |me: &str, caller: &str, record: &Record| {
         Voter::check(me, witness.leads.votes.get("id"), caller, &request(record, Ask::PreVote)).map_err(|error| error.status())
@@ -109,7 +113,8 @@ fn while_the_witness_changes_one_contender_needs_both_witnesses() {
 #[test]
 fn a_follower_that_is_not_in_sync_stands_only_within_max_loss_or_by_hand() {
     let standing = |max_loss: u64, lag: Option<u64>, claim: Change| {
-        let (mut leads, mut record) = (Leads::default(), record());
+        let mut leads = Leads::default();
+        let mut record = record();
         record.terms.max_loss = Duration::from_secs(max_loss);
         leads.apply("west", "id", &Change::Join(Arc::new(record))).unwrap();
         leads.apply("west", "id", &claim).unwrap();
@@ -125,7 +130,9 @@ fn a_follower_that_is_not_in_sync_stands_only_within_max_loss_or_by_hand() {
 
 #[test]
 fn a_holder_that_has_voted_in_a_higher_epoch_proposes_no_revision() {
-    let (mut leads, mut contender, now) = (Leads::default(), Contender::default(), clock::now());
+    let mut leads = Leads::default();
+    let mut contender = Contender::default();
+    let now = clock::now();
     leads.apply("east", "id", &Change::Join(Arc::new(record()))).unwrap();
     // The follower is complete, so the holder has a revision to propose once its record is granted.
     let situation = Situation { is_fit: true, is_complete: true, ..Situation::default() };

@@ -45,7 +45,8 @@ impl Voter {
     /// or one from a time when no grants were needed. So the first call binds the voter as a grant would, and so does every change of the
     /// holder, the lease or the mode.
     pub fn observe(&mut self, record: &Record, now: Instant) {
-        let (lease, is_automatic) = (record.terms.lease, record.is_automatic());
+        let lease = record.terms.lease;
+        let is_automatic = record.is_automatic();
         if self.seen.as_ref().is_none_or(|seen| seen.0 != record.holder || (seen.1, seen.2) != (lease, is_automatic)) {
             self.seen = Some((record.holder.clone(), lease, is_automatic));
             self.bind(&record.holder, record, now);
@@ -115,7 +116,8 @@ impl Voter {
 
     /// Finds what speaks against a request, once its record is stored.
     fn weigh(&mut self, vote: &Vote, own: &Presence, uuid: &str, request: &Request) -> Verdict {
-        let (record, acquaintance) = (&vote.record, &vote.acquaintance);
+        let record = &vote.record;
+        let acquaintance = &vote.acquaintance;
         let mut is_unsure = acquaintance.is_unsure(own);
         planted!(CopyVotesAtOnce, is_unsure = false);
         if is_unsure {
@@ -181,7 +183,11 @@ impl Voter {
         let record = &request.record;
         record.check()?;
         if request.to != me || !record.voters().any(|voter| voter.uuid == me) {
-            return Err(Error::illegal_argument(format!("cluster [{me}] is not the voter [{}] of {}", request.to, named_group_as("group", &record.group))));
+            return Err(Error::illegal_argument(format!(
+                "cluster [{me}] is not the voter [{}] of {}",
+                request.to,
+                named_group_as("group", &record.group)
+            )));
         }
         if matches!(request.ask, Ask::Vote(epoch) if epoch > COUNT_MAX) {
             return Err(Error::illegal_argument("the epoch of the election is out of range"));

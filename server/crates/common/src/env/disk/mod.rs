@@ -459,7 +459,8 @@ mod tests {
 
     #[test]
     fn only_what_is_below_its_folder_is_recorded() {
-        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let here = tempfile::tempdir().unwrap();
+        let there = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(here.path()).unwrap();
         fs::write_durably(&there.path().join("a"), b"x").unwrap();
         assert_eq!(disk.position(), 0);

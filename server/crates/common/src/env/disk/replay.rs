@@ -406,7 +406,8 @@ mod tests {
     #[test]
     fn a_rename_without_syncs_can_leave_an_empty_file_or_the_old_one() {
         let folder = tempfile::tempdir().unwrap();
-        let (path, temporary) = (folder.path().join("a"), folder.path().join("b"));
+        let path = folder.path().join("a");
+        let temporary = folder.path().join("b");
         fs::write_durably(&path, b"old").unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
         let mut file = fs::File::create(&temporary).unwrap();

@@ -49,7 +49,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_time_between_points_of_this_node_counts_and_outages_do_not() {
-        let (memory, start) = (DelayMemory::default(), clock::now());
+        let memory = DelayMemory::default();
+        let start = clock::now();
         let step = |last_id, seconds| memory.step("g", last_id, start + Duration::from_secs(seconds)).as_secs();
         assert_eq!(step(7, 0), 0, "a new cluster manager");
         assert_eq!(step(8, 1), 1);

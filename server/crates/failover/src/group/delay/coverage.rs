@@ -81,8 +81,13 @@ impl Contact {
         };
 
         let next = next.map(|next| format!(", and the next one {}", label(next))).unwrap_or_default();
-        Err(Error::illegal_argument(format!("{} may lack writes from before [{}]: {cause}. Its newest consistent point up to that time is {}{next}; \
-             choose one with [moment], or promote without a target to open all that has arrived", named_group(&group.name), iso_time(at_millis), label(point))))
+        Err(Error::illegal_argument(format!(
+            "{} may lack writes from before [{}]: {cause}. Its newest consistent point up to that time is {}{next}; \
+             choose one with [moment], or promote without a target to open all that has arrived",
+            named_group(&group.name),
+            iso_time(at_millis),
+            label(point)
+        )))
     }
 }
 

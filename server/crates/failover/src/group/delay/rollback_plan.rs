@@ -268,8 +268,7 @@ impl<'a> Planner<'a> {
     fn at_time(&self, millis: i64) -> Result<Plan> {
         let name = &self.group.name;
         let points = coverage::up_to(self.group, millis);
-        let none =
-            || Error::illegal_argument(format!("{} has no consistent point up to that time; {}", named_group(name), self.range()));
+        let none = || Error::illegal_argument(format!("{} has no consistent point up to that time; {}", named_group(name), self.range()));
         let last = points.last().ok_or_else(none)?;
         let warning = self.contact.check(self.group, last, millis)?;
         let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.is_running());

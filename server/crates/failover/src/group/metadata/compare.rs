@@ -161,7 +161,9 @@ impl<'a> Differences<'a> {
 
         let here = match (present, entry) {
             (None, _) => match local_stream(state, &name) {
-                Some(stream) if group.is_delayed() && !is_first => Err(format!("data stream [{stream}] exists, and may hold writes that the leader lacks")),
+                Some(stream) if group.is_delayed() && !is_first => {
+                    Err(format!("data stream [{stream}] exists, and may hold writes that the leader lacks"))
+                }
                 _ => Ok(Here::Nothing),
             },
             (Some(_), Some(entry)) if !group.would_start(&name, entry) => {

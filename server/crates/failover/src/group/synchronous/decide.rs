@@ -155,7 +155,9 @@ mod tests {
 
     #[test]
     fn a_follower_becomes_complete_in_two_steps_and_only_when_every_shard_is_caught_up() {
-        let (level, behind, named) = (|| shard(5, false, 0), || shard(4, false, 0), || Some(FollowerIndex::default()));
+        let level = || shard(5, false, 0);
+        let behind = || shard(4, false, 0);
+        let named = || Some(FollowerIndex::default());
         assert_eq!(decide(Joining, "", named(), None, &[level(), level()]), Decision::Set(Awaited, west("a")));
         assert_eq!(decide(Alone, "b", named(), None, &[level(), level()]), Decision::Set(Awaited, west("a")));
         assert_eq!(decide(Awaited, "a", named(), None, &[level(), level()]), Decision::Set(Complete, west("a")));
@@ -168,7 +170,9 @@ mod tests {
 
     #[test]
     fn a_complete_follower_is_dropped_only_after_the_timeout_or_when_it_responds() {
-        let (stalled, answered, named) = (|| shard(4, false, 9), || shard(5, true, 0), || Some(FollowerIndex::default()));
+        let stalled = || shard(4, false, 9);
+        let answered = || shard(5, true, 0);
+        let named = || Some(FollowerIndex::default());
         assert_eq!(decide(Complete, "a", named(), None, &[stalled(), stalled()]), Decision::Keep);
         assert_eq!(decide(Complete, "a", named(), Some(10), &[stalled()]), Decision::Keep);
         assert_eq!(decide(Complete, "a", named(), Some(9), &[stalled()]), Decision::Set(Alone, west("a")));

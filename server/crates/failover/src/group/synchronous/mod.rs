@@ -18,7 +18,7 @@ mod stalls;
 mod status;
 mod together;
 
-pub(crate) use follower::{check_promote, check_stop, delete_rule, clear_sync_state, give_up, give_up_copy, cache_sync_state, put_rule};
+pub(crate) use follower::{cache_sync_state, check_promote, check_stop, clear_sync_state, delete_rule, give_up, give_up_copy, put_rule};
 pub(crate) use full_disk::refuse_to_join_when_full;
 pub use manager::start;
 pub(crate) use proof::has_caught_up;

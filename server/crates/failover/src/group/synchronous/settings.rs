@@ -86,8 +86,12 @@ pub(crate) async fn release_group(
     }
 
     if fences.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited()) && !accept_data_loss {
-        return Err(Error::illegal_argument(format!("{} has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
-             [accept_data_loss=true]", named_group(&group.name), group.peer.name)));
+        return Err(Error::illegal_argument(format!(
+            "{} has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
+             [accept_data_loss=true]",
+            named_group(&group.name),
+            group.peer.name
+        )));
     }
 
     release(services, context, &state, &fences, accept_data_loss).await

@@ -118,7 +118,8 @@ pub(crate) fn start_keeping(services: &CcrServices) {
 async fn look(services: &CcrServices, newest: &mut BTreeMap<String, LastReadiness>) {
     let follows = !leaders_of(&services.cluster.state()).is_empty();
     let looks = if follows { Look::of_leaders(&last_seen::look_now(services).await) } else { Vec::new() };
-    let (mut changes, state) = (news(services, &looks).await, services.cluster.state());
+    let mut changes = news(services, &looks).await;
+    let state = services.cluster.state();
     let keys: BTreeSet<&String> = looks.iter().map(|look| &look.key).collect();
     changes.extend(state.last_readiness.keys().filter(|key| !keys.contains(key)).map(|key| (key.clone(), None)));
     newest.retain(|key, _| keys.contains(key));
@@ -137,7 +138,9 @@ async fn look(services: &CcrServices, newest: &mut BTreeMap<String, LastReadines
 
 /// Returns the looks that are worth a commit, if their leaders still answer. One that was lost during the look has spoilt it.
 async fn news(services: &CcrServices, looks: &[Look]) -> Changes {
-    let (state, context, mut changes) = (services.cluster.state(), Context::background(ACTION), Changes::new());
+    let state = services.cluster.state();
+    let context = Context::background(ACTION);
+    let mut changes = Changes::new();
     let mut answers: BTreeMap<&str, bool> = BTreeMap::new();
     for Look { key, alias, found } in looks {
         if !found.as_ref().is_some_and(|found| is_news(found, state.last_readiness.get(key).map(|kept| &**kept))) {
@@ -171,7 +174,8 @@ async fn offer(services: &CcrServices, context: &Context, lag_max: Duration, loo
         return;
     }
     // A task of its own commits, because the budget of a request that reads may unwind it at any point.
-    let (services, (done, is_done)) = (services.clone(), oneshot::channel::<()>());
+    let services = services.clone();
+    let (done, is_done) = oneshot::channel::<()>();
     services.tasks.clone().spawn("offered-readiness", async move {
         commit(&services, Box::pin(news(&services, &looks)).await).await;
         drop(done);

@@ -66,7 +66,8 @@ pub(crate) async fn until_scraped(services: &CcrServices, forget: impl FnOnce())
 
 #[tandem_common::boxed]
 async fn look(services: &CcrServices) {
-    let (state, context) = (services.cluster.state(), Context::background(ACTION));
+    let state = services.cluster.state();
+    let context = Context::background(ACTION);
     let leaders = leaders_of(&state);
     services.memory::<LastSeen>().seen.send_modify(|seen| seen.surveys.retain(|alias, _| leaders.contains_key(alias)));
     let asked = leaders.into_iter().map(|(alias, use_roles)| look_at_leader(services, &context, alias, use_roles));
@@ -77,7 +78,8 @@ async fn look(services: &CcrServices) {
 /// Asks the leaders, and returns the readiness for each without a call for every shard. Those behind REST connections are spared.
 #[tandem_common::boxed]
 pub(super) async fn look_now(services: &CcrServices) -> Vec<LeaderReadiness> {
-    let (state, context) = (services.cluster.state(), Context::background(ACTION));
+    let state = services.cluster.state();
+    let context = Context::background(ACTION);
     let mut leaders = leaders_of(&state);
     leaders.retain(|alias, _| services.source(alias).takes_part_in_groups());
     tandem_common::join_all(leaders.into_iter().map(|(alias, use_roles)| look_at_leader(services, &context, alias, use_roles))).await;

@@ -45,7 +45,8 @@ pub(super) async fn list(
     use_roles: Option<&UseRoles>,
     limit: Duration,
 ) -> Result<(Peer, WatchIndicesResponse)> {
-    let (role, user) = (roles::leader_role(use_roles), roles::user_of(context)?);
+    let role = roles::leader_role(use_roles);
+    let user = roles::user_of(context)?;
     let request = WatchIndicesRequest { current: true, role, user, ..WatchIndicesRequest::default() };
     // Only a call reveals that an idle connection is broken.
     let attempts = async {

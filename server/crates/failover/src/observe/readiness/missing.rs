@@ -22,7 +22,8 @@ pub(super) fn add_to_group(services: &CcrServices, context: &Context, found: &mu
 
 /// As [`add_to_group`], for what a leader has outside groups.
 pub(super) fn add_to_leader(services: &CcrServices, context: &Context, findings: &mut Findings) {
-    let (state, alias) = (services.cluster.state(), findings.leader_alias.clone());
+    let state = services.cluster.state();
+    let alias = findings.leader_alias.clone();
     let has_followers =
         state.replications.iter().any(|(name, entry)| entry.leader_alias == alias && state.group_of_follower(name).is_none());
     add(services, context, &alias, has_followers.then(|| late_writes::outside_groups(&alias)), findings);
@@ -70,7 +71,8 @@ fn reasons(findings: &Findings, except: &[Subject]) -> Vec<String> {
 
 /// Takes out what a user with limited permissions may not see. The kept reasons were written for an administrator.
 pub(crate) fn withhold(kept: &mut LastReadiness, is_shown: &dyn Fn(&str) -> bool) {
-    let (not_covered, not_followed) = (kept.not_covered.len(), kept.not_followed.len());
+    let not_covered = kept.not_covered.len();
+    let not_followed = kept.not_followed.len();
     kept.not_covered.retain(|index| is_shown(index));
     kept.not_followed.retain(|index, _| is_shown(index));
     for (kind, reason) in &mut kept.problems {

@@ -9,8 +9,8 @@ mod left_out;
 mod members;
 mod missing;
 mod observe;
-mod standby;
 pub mod preflights;
+mod standby;
 
 pub(crate) use kept::{poll_interval, start_keeping};
 pub(crate) use last_seen::until_scraped;
@@ -86,7 +86,8 @@ impl LeaderReadiness {
 /// The group is unknown or led here, or the caller lacks the permission on its pattern.
 #[tandem_common::boxed]
 pub async fn of_group(services: &CcrServices, context: &Context, name: &str, lag_max: Duration) -> Result<GroupReadiness> {
-    let (state, (group, _)) = (services.cluster.state(), group::get(services, context, name)?);
+    let state = services.cluster.state();
+    let (group, _) = group::get(services, context, name)?;
     state.followed_group(name)?;
     let checked = assess_group(services, context, &group, observe_now(services, context, &group).await, lag_max);
     Ok(kept::complete_group(services, context, lag_max, checked).await)
@@ -124,7 +125,8 @@ fn leaders_of(state: &ClusterState) -> BTreeMap<&String, Option<&UseRoles>> {
 async fn survey(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) -> Result<Survey> {
     // The connection's own permissions show more of what no follower covers than the role of one follower does.
     let (peer, listed) = members::list(services, &Context::background(context.action), alias, None, ASK_LIMIT).await?;
-    let (state, role) = (services.cluster.state(), roles::leader_role(use_roles));
+    let state = services.cluster.state();
+    let role = roles::leader_role(use_roles);
     let mut differences = digests::compare(services, (alias, &peer), &role).await;
     if !access::is_unlimited(&services.access, context) {
         differences.iter_mut().for_each(digests::withhold_security);

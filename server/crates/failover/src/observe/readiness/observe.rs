@@ -1,6 +1,6 @@
 //! Gathers the observations for the assessment of a group.
 
-use super::{ACTION, ASK_LIMIT, members, survey, preflights};
+use super::{ACTION, ASK_LIMIT, members, preflights, survey};
 use crate::election;
 use crate::group::synchronous;
 use crate::observe::{silence, stream};

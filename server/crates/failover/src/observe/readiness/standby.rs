@@ -31,7 +31,8 @@ pub struct StandbyReadiness {
 /// Asks the follower of each led group that is a standby or has failover, and that the caller may see.
 #[tandem_common::boxed]
 pub async fn of_standbys(services: &CcrServices, context: &Context) -> Vec<StandbyReadiness> {
-    let (state, mut asked) = (services.cluster.state(), Vec::new());
+    let state = services.cluster.state();
+    let mut asked = Vec::new();
     for group in state.groups.values() {
         let has_standby = !group.is_followed() && (group.options.standby || group.options.failover.is_some());
         if has_standby && roles::shown(services, context)(&group.local_pattern()) {
@@ -70,7 +71,8 @@ async fn ask(services: &CcrServices, group: &Group) -> Result<Verdict> {
 pub(crate) async fn answer_leader(services: &CcrServices, caller: &Peer, name: &str) -> Result<Verdict> {
     let state = services.cluster.state();
     if !state.followed_group(name).is_ok_and(|group| group.peer.uuid == caller.uuid) {
-        let (here, there) = (&state.cluster_name, &caller.name);
+        let here = &state.cluster_name;
+        let there = &caller.name;
         return Err(Error::illegal_argument(format!("cluster [{here}] does not follow {} of [{there}]", named_group(name))));
     }
     let found = of_group(services, &Context::background(ACTION), name, LAG_MAX).await?;

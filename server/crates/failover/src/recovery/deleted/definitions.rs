@@ -89,8 +89,7 @@ pub(super) async fn restore(
     let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command, user);
     call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
 
-    let is_back =
-        |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition);
+    let is_back = |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition);
     if group.is_paused() || !services.cluster.wait_until(&own(context), is_back).await {
         context.warnings.extend([format!("it is restored on the leader [{}], and has not arrived here yet", group.peer.name)]);
     }
@@ -205,7 +204,8 @@ fn own(context: &Context) -> Context {
 
 /// Commits a restore in `context`, and audits it as a request of `asked`.
 async fn commit(services: &CcrServices, asked: &Context, context: &Context, command: RestoreDefinition) -> Result<()> {
-    let (before, Change { kind, name, .. }) = (services.cluster.state(), command.definition.clone());
+    let before = services.cluster.state();
+    let Change { kind, name, .. } = command.definition.clone();
     let mut after = ClusterState::clone(&before);
     command.apply(&mut after)?;
     let outcome = publish(services, context, Command::RestoreDefinition(Box::new(command))).await;

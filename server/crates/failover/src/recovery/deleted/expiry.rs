@@ -7,8 +7,8 @@ use tandem_common::{Action, Context, IndexUuid, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::{Command, DeleteIndex};
-use tandem_state::lost_parts::LostPart;
 use tandem_state::drills::{Ending, Phase};
+use tandem_state::lost_parts::LostPart;
 
 const ACTION: Action = Action("internal:replication/deleted/purge");
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

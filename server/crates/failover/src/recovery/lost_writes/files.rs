@@ -57,7 +57,8 @@ struct Memory {
 
 /// Runs one job on the files at a time. A job outlives its request, so the table of a large file is there for the next one.
 async fn in_turn<T: Send + 'static>(services: &CcrServices, work: impl FnOnce(&CcrServices) -> Result<T> + Send + 'static) -> Result<T> {
-    let (turn, services) = (Arc::clone(&services.memory::<Memory>().turn).lock_owned().await, services.clone());
+    let turn = Arc::clone(&services.memory::<Memory>().turn).lock_owned().await;
+    let services = services.clone();
     blocking::run_in(Lane::Express, move || {
         let _turn = turn;
         work(&services)
@@ -79,7 +80,8 @@ struct Saved {
 impl Saved {
     fn open(services: &CcrServices, folder: &Path, name: String) -> Result<Saved> {
         let path = folder.join(&name);
-        let (bytes, saved_at_millis) = (fs::file_len(&path)?, fs::modified_millis(&path)?);
+        let bytes = fs::file_len(&path)?;
+        let saved_at_millis = fs::modified_millis(&path)?;
         let read = || -> Result<Table> { Ok(Table::of(&fs::contents(&path)?)) };
         let table = services.memory::<Memory>().tables.get_version(path.clone(), (bytes, saved_at_millis), Table::bytes, read)?;
         let marks = fs::read_if_exists(&marks_of(&path))?.unwrap_or_default();
@@ -144,7 +146,8 @@ fn summaries(services: &CcrServices, index: Option<String>) -> Result<Vec<FileSu
     let mut found = Vec::new();
     for index in indices {
         for file in open_all(services, &index)? {
-            let (mut counts, mut hasher) = (Counts::default(), DefaultHasher::new());
+            let mut counts = Counts::default();
+            let mut hasher = DefaultHasher::new();
             for row in &file.table.rows {
                 let mark = file.mark_of(row);
                 counts.count(mark);
@@ -196,7 +199,8 @@ fn entries(services: &CcrServices, index: &str, ids: &[String], after: Option<&K
 }
 
 fn read_write(folder: &Path, entry: Entry) -> Result<LostWrite> {
-    let (path, mut bytes) = (folder.join(&entry.place.file), vec![0; entry.place.length]);
+    let path = folder.join(&entry.place.file);
+    let mut bytes = vec![0; entry.place.length];
     File::open_read(&path)?.read_exact_at(&mut bytes, entry.place.offset)?;
     let line = Line::parse(&bytes).filter(|line| line.id == entry.key.id);
     let line = line.ok_or_else(|| Error::Corrupt { reason: format!("the file of lost writes [{}] has changed", entry.place.file) })?;

@@ -63,7 +63,8 @@ pub(super) async fn submit(services: &CcrServices, context: &Context, batch: Bat
     for (position, write) in batch.writes.iter().enumerate() {
         by_shard.entry(resolve::shard_of(index, &write.id, write.routing.as_deref())).or_default().push(position);
     }
-    let (mut outcomes, mut shown_bytes) = (BTreeMap::new(), 0);
+    let mut outcomes = BTreeMap::new();
+    let mut shown_bytes = 0;
     for (shard, positions) in by_shard {
         let writes: Vec<LostWrite> = positions.iter().map(|position| batch.writes[*position].clone()).collect();
         let found = on_shard(services, context, (index, shard), (&batch, &obstacles), writes).await;
@@ -107,7 +108,8 @@ pub(crate) async fn answer(services: &CcrServices, context: &Context, batch: Bat
 }
 
 async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationEntry, mut batch: Batch) -> Result<Vec<Outcome>> {
-    let (alias, count) = (entry.leader_alias.as_str(), batch.writes.len());
+    let alias = entry.leader_alias.as_str();
+    let count = batch.writes.len();
     let refusal = |why: &str| Error::illegal_argument(format!("lost writes cannot be taken to the leader [{alias}]: {why}"));
     if !services.source_of(entry).shares_history() {
         return Err(refusal("it shares no history with this cluster"));
@@ -193,7 +195,8 @@ async fn compare(services: &CcrServices, context: &Context, key: &ShardKey, writ
 pub(super) async fn compare_here(services: &CcrServices, context: &Context, key: &ShardKey, writes: &[LostWrite]) -> Result<Vec<Outcome>> {
     let (shard, _) = services.indices.active_primary(key)?;
     let lineage = shard.history().lineage;
-    let (mut outcomes, mut shown_bytes) = (Vec::with_capacity(writes.len()), 0);
+    let mut outcomes = Vec::with_capacity(writes.len());
+    let mut shown_bytes = 0;
     for write in writes {
         let current = shard.get(&write.id, true, context.deadline).await?.map(|found| Current {
             seq_no: found.seq_no.0,

@@ -56,7 +56,8 @@ pub(super) async fn restore_here(
     if found.is_back() {
         return Ok(());
     }
-    let (name, conflicts) = (&index.name, found.comparison.conflicts.join(", "));
+    let name = &index.name;
+    let conflicts = found.comparison.conflicts.join(", ");
     if !conflicts.is_empty() && !request.overwrite {
         let reason = if found.part == Part::Index {
             format!("index [{name}] exists; set [overwrite] to delete it again")

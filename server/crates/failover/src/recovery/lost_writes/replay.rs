@@ -125,14 +125,16 @@ pub async fn read(
     let state = services.cluster.state();
     let pending = page.iter().filter(|(entry, _)| entry.mark == Mark::Pending);
     let writes: Vec<LostWrite> = pending.map(|(entry, write)| as_sent(&state, (index, index), entry, write)).collect();
-    let (count, mut outcomes) = (writes.len(), Vec::new());
+    let count = writes.len();
+    let mut outcomes = Vec::new();
     if count > 0 {
         // The files can be read while the leader is away.
         let batch = Batch { index: index.to_owned(), writes, lost_fields: lost_fields(&state, index), ..Batch::default() };
         let compared = leader::submit(services, context, batch).await;
         outcomes = compared.unwrap_or_else(|error| vec![Outcome::from(Verdict::Failed(error)); count]);
     }
-    let (mut outcomes, mut items) = (outcomes.into_iter(), Vec::new());
+    let mut outcomes = outcomes.into_iter();
+    let mut items = Vec::new();
     for (entry, write) in page {
         let outcome = if entry.mark == Mark::Pending { outcomes.next() } else { None };
         items.push(item(&state, (index, index), &entry, write, outcome));
@@ -147,8 +149,10 @@ pub async fn read(
 /// replayed until then stays so.
 #[tandem_common::boxed]
 pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRequest) -> Result<Report> {
-    let (mut nodes, mut report) = (Nodes::of(services, context), Report::default());
-    let (Selection { ids, after }, deadline) = (&request.selection, clock::now() + WORK_LIMIT);
+    let mut nodes = Nodes::of(services, context);
+    let mut report = Report::default();
+    let Selection { ids, after } = &request.selection;
+    let deadline = clock::now() + WORK_LIMIT;
     let mut indices = Vec::new();
     if let Some(index) = &request.index {
         require(services, context, index, &READ)?;
@@ -193,9 +197,11 @@ pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRe
 #[tandem_common::boxed]
 pub async fn discard(services: &CcrServices, context: &Context, index: &str, selection: Selection) -> Result<Report> {
     require(services, context, index, &[READ[0], READ[1], INDEX])?;
-    let (mut nodes, mut discarded) = (Nodes::of(services, context), 0u64);
+    let mut nodes = Nodes::of(services, context);
+    let mut discarded = 0u64;
     files_of(&mut nodes, index).await?;
-    let (mut walk, deadline) = (Walk::new(index, &selection.ids, selection.after.as_ref()), clock::now() + WORK_LIMIT);
+    let mut walk = Walk::new(index, &selection.ids, selection.after.as_ref());
+    let deadline = clock::now() + WORK_LIMIT;
     while !walk.is_done && clock::now() < deadline {
         let entries = walk.entries(&mut nodes, ENTRIES_MAX, Mark::Pending).await;
         discarded += entries.len() as u64;
@@ -207,7 +213,9 @@ pub async fn discard(services: &CcrServices, context: &Context, index: &str, sel
 }
 
 async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayRequest, report: &mut Report) -> Result<()> {
-    let (services, context, index) = (nodes.services, nodes.context, walk.index.clone());
+    let services = nodes.services;
+    let context = nodes.context;
+    let index = walk.index.clone();
     let state = services.cluster.state();
     let mut target = index.clone();
     if let Some(name) = &request.target {

@@ -69,7 +69,9 @@ pub(super) struct Table {
 
 impl Table {
     pub(super) fn of(contents: &[u8]) -> Table {
-        let (mut rows, mut unreadable_lines, mut end) = (Vec::new(), 0, 0);
+        let mut rows = Vec::new();
+        let mut unreadable_lines = 0;
+        let mut end = 0;
         let mut recorded: Option<Checkpoint> = None;
         for (number, bytes) in contents.split_inclusive(|byte| *byte == b'\n').enumerate() {
             let offset = end;

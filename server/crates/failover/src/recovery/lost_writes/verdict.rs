@@ -48,7 +48,8 @@ fn fork_range(fork: &ForkPoint, lineage: &Lineage) -> Option<(i64, i64)> {
         ForkPoint::At(fork) => (*lineage.history_at(fork.seq_no) == fork.history).then_some((fork.seq_no.0, fork.seq_no.0)),
         ForkPoint::Before(first_lost) => {
             let forks = || lineage.forks.iter().map(|fork| fork.fork.0).filter(|fork| fork < first_lost);
-            let (earliest, latest) = (forks().min()?, forks().max()?);
+            let earliest = forks().min()?;
+            let latest = forks().max()?;
             Some((if latest + 1 == *first_lost { latest } else { earliest }, latest))
         }
         ForkPoint::Unrelated => None,
@@ -84,7 +85,9 @@ mod tests {
             (None, ForkPoint::Before(i64::MAX), Some((22, 3, "{}")), changed),
         ];
         for (source, fork, current, expected) in table {
-            let (id, is_deletion, source) = ("1".to_owned(), source.is_none(), source.map(str::to_owned));
+            let id = "1".to_owned();
+            let is_deletion = source.is_none();
+            let source = source.map(str::to_owned);
             let write = LostWrite { id, routing: None, seq_no: 30, primary_term: 2, version: 2, is_deletion, source, is_new: false, fork };
             let current =
                 current.map(|(seq_no, primary_term, text)| Current { seq_no, primary_term, version: 1, source: Some(text.into()) });

@@ -56,7 +56,9 @@ impl Walk {
 
     /// Returns the next entries whose mark is at most `highest`.
     pub(super) async fn entries(&mut self, nodes: &mut Nodes<'_>, size: usize, highest: Mark) -> Vec<Entry> {
-        let (mut page, mut bytes, deadline) = (Vec::new(), 0, clock::now() + SKIP_LIMIT);
+        let mut page = Vec::new();
+        let mut bytes = 0;
+        let deadline = clock::now() + SKIP_LIMIT;
         while !self.is_done && clock::now() < deadline {
             let request = ListEntries(self.index.clone(), self.ids.clone(), self.after.clone(), ENTRIES_MAX);
             let listed = merge(nodes.ask_all(request).await.into_iter().flatten().collect(), ENTRIES_MAX);

@@ -126,9 +126,8 @@ impl ShardTask {
     /// operation must not be confirmed without its mapping.
     #[tandem_common::boxed]
     async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<LeaderDescription> {
-        let is_current = |leader: &IndexMetadata| {
-            leader.mapping.version >= batch.mapping_version && has_versions(leader.versions(), batch.leader)
-        };
+        let is_current =
+            |leader: &IndexMetadata| leader.mapping.version >= batch.mapping_version && has_versions(leader.versions(), batch.leader);
         let is_final = |described: &Result<LeaderDescription>| match described {
             Ok((leader, _)) => is_current(leader),
             Err(_) => true,

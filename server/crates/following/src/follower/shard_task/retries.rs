@@ -160,10 +160,7 @@ impl ShardTask {
 
 /// Whether the leader cannot continue the history of this shard, which a fork may explain.
 fn has_diverged(error: &Error) -> bool {
-    matches!(
-        error,
-        Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. }
-    )
+    matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. })
 }
 
 #[cfg(test)]

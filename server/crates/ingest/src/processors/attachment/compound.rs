@@ -99,7 +99,8 @@ fn pieces(document: &[u8], table: &[u8]) -> Option<Vec<Piece>> {
 
 fn word(document: &[u8], pieces: &[Piece], out: &mut Extracted) -> Result<()> {
     // For each open field, whether it is in its instruction, which is not shown.
-    let (mut fields, unpacked) = (Vec::new(), out.unpacked.clone());
+    let mut fields = Vec::new();
+    let unpacked = out.unpacked.clone();
     for piece in pieces {
         unpacked.add(piece.length.min(document.len()))?;
         let Some(bytes) = slice(document, piece.at, piece.length) else {
@@ -131,12 +132,14 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
     let mut at = 0;
     let mut records = std::iter::from_fn(|| {
         budget::tick();
-        let (kind, data) = (number::<2>(workbook, at)?, slice(workbook, at + 4, number::<2>(workbook, at + 2)?)?);
+        let kind = number::<2>(workbook, at)?;
+        let data = slice(workbook, at + 4, number::<2>(workbook, at + 2)?)?;
         at += 4 + data.len();
         Some((kind, data))
     })
     .peekable();
-    let (mut shared, mut last_row) = (Vec::new(), None);
+    let mut shared = Vec::new();
+    let mut last_row = None;
     let mut dates = CellDates::default();
     let mut substreams = Substreams::default();
     while let Some((kind, data)) = records.next()
@@ -287,7 +290,8 @@ fn power_point(presentation: &[u8], out: &mut Extracted) -> Option<()> {
     let mut at = 0;
     while !out.is_full() {
         budget::tick();
-        let (kind, is_container) = (number::<2>(presentation, at + 2)?, presentation[at] & 0xf == 0xf);
+        let kind = number::<2>(presentation, at + 2)?;
+        let is_container = presentation[at] & 0xf == 0xf;
         let data = slice(presentation, at + 8, number::<4>(presentation, at + 4)?)?;
         at += if is_container && kind != MAIN_MASTER { 8 } else { 8 + data.len() };
         let text = match kind {

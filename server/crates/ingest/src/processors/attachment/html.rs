@@ -12,7 +12,8 @@ const INLINE: [&str; 26] = [
 const HIDDEN: [&str; 6] = ["title", "script", "style", "noscript", "iframe", "noembed"];
 
 pub(super) fn read(text: &str, out: &mut Extracted) {
-    let (mut emitter, read) = (DefaultEmitter::default(), Unpacked::default());
+    let mut emitter = DefaultEmitter::default();
+    let read = Unpacked::default();
     emitter.naively_switch_states(true);
     let mut hidden: Option<&str> = None;
     for token in Tokenizer::new_with_emitter(IoReader::new(Metered(text.as_bytes(), &read)), emitter).map_while(Result::ok) {

@@ -36,7 +36,8 @@ fn message_of(bytes: &[u8]) -> &[u8] {
 
 /// Whether a file begins with nothing but headers, and with those of a message.
 pub(super) fn is_mail(bytes: &[u8]) -> bool {
-    let (mut is_told, mut known) = (false, 0);
+    let mut is_told = false;
+    let mut known = 0;
     let head = message_of(&bytes[..bytes.len().min(HEAD_BYTES_MAX)]);
     for line in lines(head).take_while(|line| !is_empty_line(line)).filter(|line| !matches!(line, [b' ' | b'\t', ..])) {
         let name = line.iter().position(|byte| *byte == b':').map(|colon| &line[..colon]);
@@ -56,7 +57,8 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
         "message/rfc822".clone_into(&mut out.content_type);
         return message(message_of(bytes), out);
     }
-    let (mut starts, mut at) = (Vec::new(), 0);
+    let mut starts = Vec::new();
+    let mut at = 0;
     for line in lines(bytes) {
         // A body may have such a line too, but no headers after it.
         if line.starts_with(MAILBOX_START) && is_mail(&bytes[at..]) {
@@ -201,7 +203,9 @@ fn unquoted(body: &[u8]) -> Vec<u8> {
 
 /// Returns the parts between the lines of a boundary. The last line may be missing.
 fn split<'b>(body: &'b [u8], boundary: &str) -> Vec<&'b [u8]> {
-    let (mut parts, mut start, mut at) = (Vec::new(), None, 0);
+    let mut parts = Vec::new();
+    let mut start = None;
+    let mut at = 0;
     for line in lines(body) {
         let rest = line.strip_prefix(b"--").and_then(|rest| rest.strip_prefix(boundary.as_bytes())).map(<[u8]>::trim_ascii);
         if let Some(rest @ (b"" | b"--")) = rest {

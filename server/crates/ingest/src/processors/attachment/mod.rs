@@ -54,10 +54,13 @@ const WITHOUT_TEXT: [(&[u8], &str); 7] = [
 ];
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (Field::read(config)?, config.text_or("target_field", "attachment")?);
-    let (chars, chars_field) = (config.int("indexed_chars")?.unwrap_or(INDEXED_CHARS), config.optional_text("indexed_chars_field")?);
+    let field = Field::read(config)?;
+    let target = config.text_or("target_field", "attachment")?;
+    let chars = config.int("indexed_chars")?.unwrap_or(INDEXED_CHARS);
+    let chars_field = config.optional_text("indexed_chars_field")?;
     // `remove_binary` is Elasticsearch's. Nextcloud sends it.
-    let (chars_field, removes_binary) = (chars_field.map(str::to_owned), config.flag("remove_binary")?);
+    let chars_field = chars_field.map(str::to_owned);
+    let removes_binary = config.flag("remove_binary")?;
     let named = config.optional_texts("properties")?;
     if let Some(unknown) = named.iter().flatten().find(|name| !PROPERTIES.iter().any(|known| known.eq_ignore_ascii_case(name))) {
         let valid = PROPERTIES.join(", ").to_uppercase();
@@ -159,7 +162,8 @@ fn read_file(bytes: &[u8], out: &mut Extracted) -> Result<()> {
 }
 
 fn properties(extracted: &Extracted, wanted: &[&str]) -> Result<Value> {
-    let (map, content) = (Value::new_map(), extracted.content().trim());
+    let map = Value::new_map();
+    let content = extracted.content().trim();
     for property in wanted {
         let text = match *property {
             "content" => content,

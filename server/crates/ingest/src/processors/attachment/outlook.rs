@@ -131,7 +131,8 @@ fn attachments(Storage { file, path, encoding }: Storage<'_, '_>, out: &mut Extr
             break;
         }
         let mut storage = Storage { file: &mut *file, path, encoding };
-        let (name, data) = (storage.text(&[FILE_NAME, SHORT_FILE_NAME])?, storage.bytes(ATTACHED_DATA)?);
+        let name = storage.text(&[FILE_NAME, SHORT_FILE_NAME])?;
+        let data = storage.bytes(ATTACHED_DATA)?;
         let inner_path = format!("{path}__substg1.0_{ATTACHED_DATA:04X}000D/");
         out.embed(&name, |inner| match data {
             Some(bytes) => read_file(&bytes, inner),

@@ -30,14 +30,17 @@ struct Package<'a> {
 }
 
 pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
-    let (packed, unpacked) = (Unpacked::default(), out.unpacked.clone());
+    let packed = Unpacked::default();
+    let unpacked = out.unpacked.clone();
     let archive = ZipArchive::new(Metered(Cursor::new(bytes), &packed)).map_err(unreadable)?;
     let mut names: Vec<String> = archive.file_names().filter_map(|name| Some(name.ok()?.into_owned())).collect();
     // This puts `slide2` before `slide10`.
     names.sort_unstable_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
     let mut package = Package { archive, names, unpacked: &unpacked };
     let has = |start: &str| package.names.iter().any(|name| name.starts_with(start));
-    let (is_word, is_slides, is_workbook) = (has("word/document"), has("ppt/presentation"), has("xl/workbook.xml"));
+    let is_word = has("word/document");
+    let is_slides = has("ppt/presentation");
+    let is_workbook = has("xl/workbook.xml");
     if is_word {
         out.content_type = format!("{OFFICE}.wordprocessingml.document");
         WORD_PARTS.iter().try_for_each(|start| package.paragraphs(start, out))?;
@@ -74,7 +77,8 @@ impl Package<'_> {
             let part = self.archive.by_name(&name).map_err(|error| damaged(&error))?;
             let mut reader = Reader::from_reader(BufReader::new(Metered(part, self.unpacked)));
             reader.config_mut().expand_empty_elements = true;
-            let (mut buffer, mut skipped_depth) = (Vec::new(), 0_usize);
+            let mut buffer = Vec::new();
+            let mut skipped_depth = 0_usize;
             loop {
                 buffer.clear();
                 let flow = match reader.read_event_into(&mut buffer).map_err(|error| damaged(&error))? {
@@ -134,7 +138,8 @@ impl Package<'_> {
             Continue(())
         })?;
 
-        let (mut shared, mut is_in_text) = (Vec::<String>::new(), false);
+        let mut shared = Vec::<String>::new();
+        let mut is_in_text = false;
         self.walk("xl/sharedStrings.xml", |met| {
             match met {
                 Xml::Open(b"si", _) => shared.push(String::new()),

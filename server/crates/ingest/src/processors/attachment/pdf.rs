@@ -39,7 +39,9 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
         (out.title, out.author, out.keywords) = (text(b"Title"), text(b"Author"), text(b"Keywords"));
         out.date = date(&text(b"CreationDate")).unwrap_or_default();
     }
-    let (fonts, without_text, unpacked) = (HashMap::new(), HashSet::new(), out.unpacked.clone());
+    let fonts = HashMap::new();
+    let without_text = HashSet::new();
+    let unpacked = out.unpacked.clone();
     let mut pages = Pages { document: &document, out, fonts, without_text, unpacked, end: None, right_to_left: Vec::new(), pictures: 0 };
     let mut found = 0;
     for page in document.page_iter() {
@@ -200,10 +202,13 @@ impl<'a> Pages<'a, '_> {
         let document = self.document;
         let resource =
             |kind: &[u8], name: Option<&Object>| dictionary(document, resources?, kind)?.get_deref(name?.as_name().ok()?, document).ok();
-        let (mut saved, mut line, mut text) = (Vec::new(), IDENTITY, IDENTITY);
+        let mut saved = Vec::new();
+        let mut line = IDENTITY;
+        let mut text = IDENTITY;
         for operation in Content::decode_iter(&content).map_while(Result::ok) {
             budget::spend(4);
-            let (operator, operands) = (operation.operator.as_str(), operation.operands.as_slice());
+            let operator = operation.operator.as_str();
+            let operands = operation.operands.as_slice();
             let numbers: Matrix = std::array::from_fn(|at| operands.get(at).and_then(|operand| operand.as_float_f64().ok()).unwrap_or(0.0));
             match operator {
                 LAST_OPERATOR => return Ok(()),
@@ -283,7 +288,8 @@ impl<'a> Pages<'a, '_> {
         for code in codes.chunks(font.code_bytes) {
             budget::tick();
             let [a, b, c, d, x, y] = product(text, state.transformation);
-            let (width, height) = (a.hypot(b), c.hypot(d));
+            let width = a.hypot(b);
+            let height = c.hypot(d);
             if let Some((end_x, end_y)) = self.end {
                 let along = ((x - end_x) * a + (y - end_y) * b) / (width * width * state.size);
                 let across = ((y - end_y) * a - (x - end_x) * b) / (width * height * state.size);

@@ -63,7 +63,8 @@ impl<'a> Font<'a> {
                 None => simple,
             };
         };
-        let (mut widths, mut items) = (Vec::new(), list(inner, b"W").iter());
+        let mut widths = Vec::new();
+        let mut items = list(inner, b"W").iter();
         while let (Some(first), Some(second)) = (items.next().and_then(number), items.next()) {
             match resolved(second).as_array() {
                 Ok(listed) => widths.extend(each(first, listed)),

@@ -57,7 +57,8 @@ struct Parser<'a> {
 
 pub(super) fn read(mut rest: &[u8], out: &mut Extracted) -> Result<()> {
     "application/rtf".clone_into(&mut out.content_type);
-    let (group, font_encodings) = (Group { fallback_chars: 1, ..Group::default() }, HashMap::new());
+    let group = Group { fallback_chars: 1, ..Group::default() };
+    let font_encodings = HashMap::new();
     let mut parser = Parser { out, group, encoding: WINDOWS_1252, font_encodings, bytes: Vec::new(), units: Vec::new(), skipped_chars: 0 };
     let mut outer = Vec::new();
     while let Some(&byte) = rest.split_off_first()

@@ -29,7 +29,8 @@ impl StandardFont {
     /// Also knows the names of Windows, such as `Arial,Bold`, which viewers take for these fonts.
     pub(super) fn named(name: &[u8]) -> Option<Self> {
         let name = std::str::from_utf8(name).ok()?.to_ascii_lowercase();
-        let (bold, italic) = (usize::from(name.contains("bold")), usize::from(name.contains("italic")));
+        let bold = usize::from(name.contains("bold"));
+        let italic = usize::from(name.contains("italic"));
         Some(match name.as_str() {
             "symbol" => Self::Signs("S"),
             "zapfdingbats" => Self::Signs("Z"),

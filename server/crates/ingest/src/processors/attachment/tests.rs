@@ -97,7 +97,8 @@ fn messages_within_messages_end_at_a_depth() {
 #[test]
 fn an_outlook_message_gives_its_body_in_any_form_and_what_is_attached() {
     let wide = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
-    let (first, inner) = ("/__attach_version1.0_#00000000", "/__attach_version1.0_#00000001/__substg1.0_3701000D");
+    let first = "/__attach_version1.0_#00000000";
+    let inner = "/__attach_version1.0_#00000001/__substg1.0_3701000D";
     for (body, bytes) in [
         ("1000001F", wide("is late")),
         ("1000001E", b"is late\0".to_vec()),

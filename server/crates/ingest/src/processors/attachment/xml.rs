@@ -20,7 +20,8 @@ pub(super) fn root_name(head: &str) -> Option<String> {
 
 /// Whether a text consists of elements that are all closed. Other text that begins with `<`, such as a line of syslog, is no XML.
 pub(super) fn is_well_formed(text: &str) -> bool {
-    let (mut reader, mut depth) = (Reader::from_str(text), 0_usize);
+    let mut reader = Reader::from_str(text);
+    let mut depth = 0_usize;
     loop {
         budget::tick();
         match reader.read_event() {

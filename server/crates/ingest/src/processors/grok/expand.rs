@@ -95,7 +95,9 @@ impl<'a> Expander<'a> {
     fn text(&mut self, text: &'a str) -> Result<(), String> {
         // Unnamed groups capture only if the text has backreferences. `plain` holds their numbers in the whole expression.
         let has_references = text.as_bytes().windows(2).any(|pair| matches!(pair, [b'\\', b'1'..=b'9']));
-        let (mut rest, mut classes, mut plain) = (text, 0_usize, Vec::new());
+        let mut rest = text;
+        let mut classes = 0_usize;
+        let mut plain = Vec::new();
         while let Some(letter) = rest.chars().next() {
             if self.out.expression.len() > EXPRESSION_BYTES_MAX {
                 return Err(format!("the expanded patterns exceed the limit of [{EXPRESSION_BYTES_MAX}] bytes"));
@@ -144,7 +146,8 @@ impl<'a> Expander<'a> {
     }
 
     fn pattern(&mut self, name: &'a str, field: Option<&str>) -> Result<(), String> {
-        let (own, library) = (self.own, self.library);
+        let own = self.own;
+        let library = self.library;
         let definition: &'a str = match own.get(name) {
             Some(definition) => definition,
             None => library.get(name).copied().ok_or_else(|| format!("Unable to find pattern [{name}] in Grok's pattern dictionary"))?,

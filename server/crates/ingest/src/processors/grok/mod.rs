@@ -32,7 +32,9 @@ pub fn grok_patterns() -> &'static BTreeMap<&'static str, &'static str> {
 }
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (field, patterns, traces) = (Field::read(config)?, config.texts("patterns")?, config.flag("trace_match")?);
+    let field = Field::read(config)?;
+    let patterns = config.texts("patterns")?;
+    let traces = config.flag("trace_match")?;
     if patterns.is_empty() {
         return Err(config.refuse("patterns", "List of patterns must not be empty"));
     }

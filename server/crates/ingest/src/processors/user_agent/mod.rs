@@ -27,7 +27,8 @@ static RULES: LazyLock<Result<Extractor<'static>>> = LazyLock::new(rules);
 static CACHE: LazyLock<Cache> = LazyLock::new(Cache::default);
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let (field, target) = (Field::read(config)?, config.text_or("target_field", "user_agent")?);
+    let field = Field::read(config)?;
+    let target = config.text_or("target_field", "user_agent")?;
     if let Some(file) = config.optional_text("regex_file")?.filter(|file| *file != "_default_") {
         return Err(config.refuse("regex_file", &format!("regex file [{file}] doesn't exist (only the built-in rules are supported)")));
     }

@@ -213,7 +213,8 @@ impl Aggregation for AutoDateHistogramAggregation {
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
         let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
-        let (mut level, mut step) = (level_of(&buckets), 1);
+        let mut level = level_of(&buckets);
+        let mut step = 1;
         let mut list = std::mem::take(&mut buckets.list);
         self.reduce(&mut list, &mut level, subs)?;
         if let (Some(Key::Long(first)), Some(Key::Long(last))) = (list.first().map(|first| &first.key), list.last().map(|last| &last.key)) {
@@ -364,7 +365,8 @@ impl Collector for AutoDateHistogramCollector<'_> {
         if let Some(block) = batch.block()
             && batch.owning.highest() < OWNING_PER_BLOCK_MAX
         {
-            let (mut owners, mut keys) = (0_u32, Vec::new());
+            let mut owners = 0_u32;
+            let mut keys = Vec::new();
             (0..batch.docs.len()).for_each(|at| owners |= 1_u32.wrapping_shl(batch.owning.of(at)));
             keys.extend(
                 (0..OWNING_PER_BLOCK_MAX).filter(|owning| owners >> owning & 1 == 1).map(|owning| self.key_of_block(owning, block)),
@@ -375,7 +377,8 @@ impl Collector for AutoDateHistogramCollector<'_> {
             }
         }
         self.values.read(batch)?;
-        let (read, mut keys) = (std::mem::take(&mut self.values.read), std::mem::take(&mut self.keys));
+        let read = std::mem::take(&mut self.values.read);
+        let mut keys = std::mem::take(&mut self.keys);
         keys.at.clone_from(&read.at);
         keys.values.clear();
         keys.values.extend(read.at.iter().zip(&read.values).map(|(at, millis)| self.key(batch.owning.of(*at as usize), *millis)));
@@ -432,7 +435,8 @@ mod tests {
     #[test]
     fn the_finest_interval_within_the_bucket_target_is_chosen() {
         let at = |text: &str| text.parse::<jiff::Timestamp>().unwrap().as_millisecond();
-        let (morning, noon) = (at("2024-01-01T10:00:00Z"), at("2024-01-01T12:20:00Z"));
+        let morning = at("2024-01-01T10:00:00Z");
+        let noon = at("2024-01-01T12:20:00Z");
         for (buckets, moments, level, interval, count) in [
             (5, [morning, noon], 1, "30m", 5),
             (3, [morning, noon], 2, "1h", 3),

@@ -257,7 +257,10 @@ impl Aggregation for CompositeAggregation {
         if self.size > limit {
             return Err(Error::TooManyBuckets { limit, buckets: self.size });
         }
-        let (mut fields, mut formats, mut after, mut ordered) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut fields = Vec::new();
+        let mut formats = Vec::new();
+        let mut after = Vec::new();
+        let mut ordered = Vec::new();
         for source in &self.sources {
             if source.missing_order != MissingOrder::Default && !source.missing_bucket {
                 return Err(Error::illegal_argument("missing_order require missing_bucket is true"));
@@ -418,7 +421,8 @@ impl CompositeCollector<'_> {
 
     /// Moves the end of the page forward, when the page is first full and then whenever a quarter more keys have come.
     fn narrow(&mut self) -> Result<()> {
-        let (asked, had) = (self.asked, self.best.len());
+        let asked = self.asked;
+        let had = self.best.len();
         let new = (self.ranked..self.combinations.count()).map(|number| self.combinations.key(number));
         self.best.extend(new.filter(|key| self.after.as_ref().is_none_or(|after| asked.compare(after, key).is_lt())));
         self.ranked = self.combinations.count();

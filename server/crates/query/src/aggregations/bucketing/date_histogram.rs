@@ -150,7 +150,8 @@ type Ends = (Option<i64>, Option<i64>);
 impl DateHistogramAggregation {
     /// Resolves and validates `extended_bounds` and `hard_bounds`.
     fn bounds(&self, field: &ValuesField, now_millis: i64) -> Result<(Ends, Ends)> {
-        let (extended, hard) = (self.resolve(&self.extended, field, now_millis)?, self.resolve(&self.hard, field, now_millis)?);
+        let extended = self.resolve(&self.extended, field, now_millis)?;
+        let hard = self.resolve(&self.hard, field, now_millis)?;
         for (kind, bounds) in [("extended_bounds", extended), ("hard_bounds", hard)] {
             if let (Some(min), Some(max)) = bounds
                 && min > max

@@ -29,7 +29,8 @@ impl FiltersAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
-        let (mut filters, mut keyed) = (Vec::new(), true);
+        let mut filters = Vec::new();
+        let mut keyed = true;
         if let Some(node) = params.get("filters")? {
             if node.is_array() {
                 keyed = false;

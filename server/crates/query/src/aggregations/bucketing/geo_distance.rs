@@ -29,7 +29,9 @@ impl DistanceRange {
         if !node.is_object() {
             return Err(parsing_at(node.location, format!("Failed to parse object: unexpected token [{}] found", node.kind_name())));
         }
-        let (mut name, mut from, mut to) = (None, None, None);
+        let mut name = None;
+        let mut from = None;
+        let mut to = None;
         for field in node.fields() {
             let (key, value) = field?;
             let end = || match &value.value {
@@ -151,7 +153,8 @@ impl Aggregation for GeoDistanceAggregation {
             fields.insert("from".to_owned(), number(range.from));
             fields.extend(range.to.map(|to| ("to".to_owned(), number(to))));
             fields.insert("doc_count".to_owned(), doc_count.into());
-            let (name, key) = (range.name.clone(), Key::Text(range.name.clone()));
+            let name = range.name.clone();
+            let key = Key::Text(range.name.clone());
             rows.push(Row { name, key, doc_count, fields, subs: subs.finish(partials, reducing)? });
         }
         Ok(Body::Buckets(BucketList { typed: "geo_distance", fields: Map::new(), rows, keyed: self.keyed, dates: None }))
@@ -207,7 +210,8 @@ mod tests {
 
     #[test]
     fn plane_distance_approximates_short_arcs() {
-        let (amsterdam, haarlem) = (GeoPoint { latitude: 52.374, longitude: 4.912 }, GeoPoint { latitude: 52.381, longitude: 4.637 });
+        let amsterdam = GeoPoint { latitude: 52.374, longitude: 4.912 };
+        let haarlem = GeoPoint { latitude: 52.381, longitude: 4.637 };
         assert!((plane_distance(amsterdam, haarlem) - distance(amsterdam, haarlem)).abs() < 10.0);
     }
 }

@@ -102,8 +102,10 @@ impl Scorer<'_> {
     /// # Errors
     /// The background lacks documents of the subset.
     pub(super) fn score(&mut self, found: Frequencies) -> Result<f64> {
-        let (subset_frequency, subset_size) = (found.subset_frequency as f64, found.subset_size as f64);
-        let (superset_frequency, superset_size) = (found.superset_frequency as f64, found.superset_size as f64);
+        let subset_frequency = found.subset_frequency as f64;
+        let subset_size = found.subset_size as f64;
+        let superset_frequency = found.superset_frequency as f64;
+        let superset_size = found.superset_size as f64;
         Ok(match self.heuristic {
             Heuristic::Script(script) => self.run(script, found)?,
             Heuristic::Jlh if found.subset_size == 0 || found.superset_size == 0 => 0.0,
@@ -131,7 +133,8 @@ impl Scorer<'_> {
 impl Comparison {
     fn table(self, found: Frequencies) -> Result<Table> {
         let Frequencies { subset_frequency, subset_size, superset_frequency, superset_size } = found;
-        let (mut with_outside, mut all_outside) = (superset_frequency, superset_size);
+        let mut with_outside = superset_frequency;
+        let mut all_outside = superset_size;
         if self.is_superset {
             let refused = |reason: &str| {
                 let hint = "does your background filter not include all documents in the bucket? If so and it is intentional, set \
@@ -201,7 +204,9 @@ impl Table {
 
     /// Cilibrasi and Vitanyi, The Google Similarity Distance; inverted, so that related terms score high.
     fn closeness(&self) -> f64 {
-        let (with, inside, both) = (self.with(), self.inside(), self.with_inside);
+        let with = self.with();
+        let inside = self.inside();
+        let both = self.with_inside;
         if both == 0.0 {
             return 0.0;
         }

@@ -105,7 +105,8 @@ fn read(params: &Params<'_>, key: &'static str, node: &Node<'_>) -> Result<Choic
         return Ok(Choice::Values(values));
     }
     if node.is_object() {
-        let (mut partition, mut partitions) = (None, None);
+        let mut partition = None;
+        let mut partitions = None;
         for field in node.fields() {
             let (name, value) = field?;
             match name {

@@ -28,7 +28,10 @@ impl AddressRange {
         if !node.is_object() {
             return Err(parsing_at(node.location, format!("[ranges] must contain objects, but hit a {}", node.kind_name())));
         }
-        let (mut name, mut from, mut to, mut mask) = (None, None, None, None);
+        let mut name = None;
+        let mut from = None;
+        let mut to = None;
+        let mut mask = None;
         for field in node.fields() {
             let (key, value) = field?;
             let text = if value.is_null() { None } else { Some(text_of(value)?) };
@@ -116,7 +119,8 @@ impl Aggregation for IpRangeAggregation {
             fields.extend(range.from.map(|from| ("from".to_owned(), print_ip(from).into())));
             fields.extend(range.to.map(|to| ("to".to_owned(), print_ip(to).into())));
             fields.insert("doc_count".to_owned(), doc_count.into());
-            let (name, key) = (range.name.clone(), Key::Text(range.name.clone()));
+            let name = range.name.clone();
+            let key = Key::Text(range.name.clone());
             rows.push(Row { name, key, doc_count, fields, subs: subs.finish(partials, reducing)? });
         }
         Ok(Body::Buckets(BucketList { typed: "ip_range", fields: Map::new(), rows, keyed: self.keyed, dates: None }))

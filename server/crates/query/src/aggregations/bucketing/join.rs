@@ -55,7 +55,8 @@ impl Aggregation for JoinAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let shard = building.query.shard;
         let Some(join) = Join::to_children(shard, &self.child) else { return Ok(Box::new(Unmapped)) };
-        let (parent, child) = (join.name_term(&join.parent), join.name_term(&self.child));
+        let parent = join.name_term(&join.parent);
+        let child = join.name_term(&self.child);
         let (from, to) = if self.leads_to_parent { (child, parent) } else { (parent, child) };
         let ordinals = GlobalOrdinals::of(shard, &join.id_column)?;
         building.memory.take(ordinals.count as usize * size_of::<u32>())?;
@@ -107,7 +108,8 @@ impl JoinCollector<'_> {
 
     /// Collects each document of the other side into the buckets that have its parent id.
     fn follow_links(&mut self) -> Result<()> {
-        let (mut links, mut first_link) = (std::mem::take(&mut self.links), std::mem::take(&mut self.last_bucket));
+        let mut links = std::mem::take(&mut self.links);
+        let mut first_link = std::mem::take(&mut self.last_bucket);
         links.sort_unstable();
         links.dedup();
         for (position, (ordinal, _)) in links.iter().enumerate().rev() {

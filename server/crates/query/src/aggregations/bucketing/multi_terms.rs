@@ -61,7 +61,9 @@ impl MultiTermsAggregation {
 impl Aggregation for MultiTermsAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
-        let (mut fields, mut formats, mut combinations) = (Vec::new(), Vec::new(), Some(1_u64));
+        let mut fields = Vec::new();
+        let mut formats = Vec::new();
+        let mut combinations = Some(1_u64);
         for values in &self.terms {
             let field = values.resolve("multi_terms", Accepts::Anything, building)?;
             formats.push(field.as_ref().map_or(Format::Unmapped, |field| field.format.clone()));

@@ -126,7 +126,8 @@ impl Collector for NestedCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.chosen.clear();
         for (at, doc) in batch.docs.iter().enumerate() {
-            let (owning, score) = (batch.owning.of(at), batch.scores.get(at).copied());
+            let owning = batch.owning.of(at);
+            let score = batch.scores.get(at).copied();
             if self.is_outer {
                 let outer = self.objects.next(*doc);
                 if self.last.insert(owning, outer) != Some(outer) {

@@ -55,7 +55,8 @@ impl<'s> Pruning<'s> {
     /// # Errors
     /// The memory limit is exceeded, or a sub-aggregation fails.
     pub(super) fn run(self, table: &mut BucketTable, subs: &mut Subs<'_>, compare_keys: impl Fn(u64, u64) -> Ordering) -> Result<()> {
-        let (numbers, width) = (self.numbers(table.len(), subs)?, self.metrics.len());
+        let numbers = self.numbers(table.len(), subs)?;
+        let width = self.metrics.len();
         let numbers_of = |ordinal: u32| &numbers[ordinal as usize * width..][..width];
         let compare =
             |a: &Counted, b: &Counted| self.order.compare((a.2, numbers_of(a.1)), (b.2, numbers_of(b.1)), || compare_keys(a.0, b.0));
@@ -92,7 +93,9 @@ fn top(buckets: impl Iterator<Item = Counted>, size: usize, compare: &impl Fn(&C
         best.truncate(size);
         worst
     };
-    let (mut best, mut worst, mut all) = (Vec::new(), None::<Counted>, 0);
+    let mut best = Vec::new();
+    let mut worst = None::<Counted>;
+    let mut all = 0;
     for bucket in buckets {
         budget::tick();
         all += bucket.2;

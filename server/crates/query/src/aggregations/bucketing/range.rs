@@ -150,7 +150,8 @@ fn key_of((from, to, name): &(f64, f64, Option<String>)) -> Key {
 /// Builds the response bucket of a range. `key` holds the range's bounds and name.
 pub(super) fn range_row(printer: &Printer, key: &Key, doc_count: u64, keyed: bool) -> Row {
     let part = |at: usize| if let Key::Several(parts) = key { parts.get(at).cloned().unwrap_or(Key::Null) } else { Key::Null };
-    let (from, to) = (part(0).number().unwrap_or(f64::NEG_INFINITY), part(1).number().unwrap_or(f64::INFINITY));
+    let from = part(0).number().unwrap_or(f64::NEG_INFINITY);
+    let to = part(1).number().unwrap_or(f64::INFINITY);
     let shown = |end: f64| if end.is_finite() { printer.number(end).unwrap_or_else(|| java_double(end)) } else { "*".to_owned() };
     let name = match part(2) {
         Key::Text(name) => name,
@@ -197,7 +198,9 @@ fn count_within(values: &[f64], Range { start, end }: &Range<f64>) -> u64 {
 impl RangeCollector<'_> {
     /// Sets `keys` to the ranges of the values that were read. Several values of a document in one range count once.
     fn find_ranges(&mut self) {
-        let (read, keys, bounds) = (&mut self.values.read, &mut self.keys, &self.bounds);
+        let read = &mut self.values.read;
+        let keys = &mut self.keys;
+        let bounds = &self.bounds;
         if !self.are_disjoint {
             keys.at.clear();
             keys.values.clear();
@@ -271,7 +274,8 @@ impl Collector for RangeCollector<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         // The bounds of dates mostly move with the clock.
-        if self.subs.is_empty() && !matches!(self.format, Format::Date { .. })
+        if self.subs.is_empty()
+            && !matches!(self.format, Format::Date { .. })
             && let Some(leaf) = self.leaf
             && let Some(column) = whole_column(self.values.field(), leaf, &docs)
         {

@@ -109,7 +109,8 @@ impl RangeHistogramCollector<'_> {
             Intervals::Numbers { interval, offset, hard } => {
                 let (min, max) = hard.unwrap_or((f64::NEG_INFINITY, f64::INFINITY));
                 let bucket = |value: f64| ((value - offset) / interval).floor();
-                let (first, last) = (bucket(self.ranges.number(low).max(min)), bucket(self.ranges.number(high).min(max)));
+                let first = bucket(self.ranges.number(low).max(min));
+                let last = bucket(self.ranges.number(high).min(max));
                 if last - first >= self.limit as f64 {
                     return too_many((last - first) as usize);
                 }
@@ -117,7 +118,8 @@ impl RangeHistogramCollector<'_> {
                 touched.extend(first..=last as i64);
             }
             Intervals::Dates { rounding, hard } => {
-                let (low, high) = (hard.0.map_or(low, |min| low.max(min)), hard.1.map_or(high, |max| high.min(max)));
+                let low = hard.0.map_or(low, |min| low.max(min));
+                let high = hard.1.map_or(high, |max| high.min(max));
                 if low < -REACH || high > REACH {
                     return too_many(self.limit.saturating_add(1));
                 }
@@ -156,7 +158,8 @@ impl Collector for RangeHistogramCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let Some((lower, upper)) = &self.columns else { return Ok(()) };
         self.chosen.clear();
-        let (mut ranges, mut touched) = (Vec::new(), Vec::new());
+        let mut ranges = Vec::new();
+        let mut touched = Vec::new();
         for (at, doc) in batch.docs.iter().enumerate() {
             ranges.clear();
             touched.clear();
@@ -182,7 +185,8 @@ impl Collector for RangeHistogramCollector<'_> {
             list.push(self.subs.bucket(self.key(code), (ordinal, count))?);
         }
         by_key(&mut list);
-        let (format, bounds) = (self.ranges.field.format.clone(), self.bounds.clone());
+        let format = self.ranges.field.format.clone();
+        let bounds = self.bounds.clone();
         Ok(Partial::Buckets(Buckets { list, format, bounds, ..Buckets::default() }))
     }
 }

@@ -232,7 +232,8 @@ impl Collector for SamplerCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let (mut positions, mut codes): (&[u32], &[u64]) = (&[], &[]);
+        let mut positions: &[u32] = &[];
+        let mut codes: &[u64] = &[];
         if let Some(keys) = &mut self.keys {
             keys.read(batch)?;
             (positions, codes) = (keys.read.at.as_slice(), keys.read.values.as_slice());
@@ -286,7 +287,8 @@ mod tests {
             Candidate { score, seq_no: i64::from(doc), segment: 0, doc, value: Some(u64::from(doc % 5)) }
         });
         for (size, per_value) in [(10, None), (10, Some(1)), (7, Some(3)), (0, None), (10, Some(0))] {
-            let (mut sample, mut all) = (Sample::default(), Sample::default());
+            let mut sample = Sample::default();
+            let mut all = Sample::default();
             for candidate in candidates.clone() {
                 sample.offer(candidate, size, per_value);
                 all.list.push(candidate);

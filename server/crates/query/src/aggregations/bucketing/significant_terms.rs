@@ -136,7 +136,8 @@ impl Significance {
     pub(super) fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
         let buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
         let total = |at: usize| buckets.totals.get(at).copied().unwrap_or(0);
-        let (subset_size, superset_size) = (total(0), total(1));
+        let subset_size = total(0);
+        let superset_size = total(1);
         let mut fields = Map::new();
         if !buckets.totals.is_empty() {
             fields.insert("doc_count".to_owned(), subset_size.into());

@@ -136,7 +136,8 @@ impl SignificantTextCollector<'_> {
     fn words_of(&self, doc: u32) -> Result<Vec<String>> {
         let shard = self.context.shard;
         let source = shard.stored(DocAddress::new(self.segment, doc))?.into_bytes(shard.schema.source());
-        let (mut texts, mut words) = (Vec::new(), Vec::new());
+        let mut texts = Vec::new();
+        let mut words = Vec::new();
         if let Ok(source) = json::parse(&source) {
             self.asked.source_fields.iter().for_each(|path| texts_at(&source, path, &mut texts));
         }

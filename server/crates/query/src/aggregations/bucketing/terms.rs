@@ -250,7 +250,8 @@ impl Collector for TermsCollector<'_> {
         for code in &self.empty {
             self.table.ordinal(owning, *code)?;
         }
-        let (found, format) = (self.table.take(owning), self.keys.format.clone());
+        let found = self.table.take(owning);
+        let format = self.keys.format.clone();
         if self.plan.is_slice.get() {
             let make = |(code, ordinal, count): Counted| self.subs.bucket(self.keys.key(code), (ordinal, count));
             let mut list = found.into_iter().map(make).collect::<Result<Vec<_>>>()?;

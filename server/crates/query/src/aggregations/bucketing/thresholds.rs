@@ -72,7 +72,8 @@ impl Thresholds {
     /// Selects the buckets that a shard returns, as far as counts and keys decide it.
     fn select(&self, mut found: Vec<Counted>, order: &Order, compare_keys: impl Fn(u64, u64) -> Ordering) -> Selected {
         found.retain(|(_, _, count)| *count >= self.shard_min_doc_count);
-        let (is_whole, mut others) = (found.len() < self.shard_size, 0);
+        let is_whole = found.len() < self.shard_size;
+        let mut others = 0;
         if found.len() > self.shard_size && !order.has_paths() {
             found.select_nth_unstable_by(self.shard_size, |a, b| order.compare((a.2, &[]), (b.2, &[]), || compare_keys(a.0, b.0)));
             others = found.drain(self.shard_size..).map(|(_, _, count)| count).sum();
@@ -94,7 +95,9 @@ impl Thresholds {
         let Selected { found, mut others, is_whole } = self.select(found, order, &compare_keys);
         type Ranked = (u64, u64, Numbers, Vec<Partial>);
         let compare = |a: &Ranked, b: &Ranked| order.compare((a.1, &a.2), (b.1, &b.2), || compare_keys(a.0, b.0));
-        let (mut best, mut has_worst, last) = (Vec::<Ranked>::new(), false, found.len().saturating_sub(1));
+        let mut best = Vec::<Ranked>::new();
+        let mut has_worst = false;
+        let last = found.len().saturating_sub(1);
         for (at, (code, ordinal, count)) in found.into_iter().enumerate() {
             let partials = subs.take(ordinal)?;
             let ranked = (code, count, order.numbers(&partials, tree), partials);

@@ -130,7 +130,8 @@ pub(super) fn documents_by_term(leaf: SegmentContext<'_>, name: &str) -> Result<
     leaf.view.derived.get(CountsByTerm(name.to_owned()), bytes, || {
         let opened = leaf.view.texts(leaf.segment, name)?.zip(leaf.view.numbers(leaf.segment, name)?);
         let Some((column, ords)) = opened else { return Ok(Vec::new()) };
-        let (mut counts, mut read) = (vec![0; column.num_terms()], Read::default());
+        let mut counts = vec![0; column.num_terms()];
+        let mut read = Read::default();
         each_list(0..leaf.segment.max_doc(), &mut |docs| {
             count_all(&ords, docs, &mut read, &mut counts);
             Ok(())
@@ -245,7 +246,8 @@ impl TopKeywords<'_> {
         });
         // The worst bucket is on top.
         let mut best = BinaryHeap::<(Reverse<u64>, String)>::new();
-        let (mut terms, mut all) = (0, 0);
+        let mut terms = 0;
+        let mut all = 0;
         merge_terms(lists, &mut |term, holders| {
             let count: u64 = holders.iter().map(|(list, ord)| u64::from(self.segments[*list].count(*ord))).sum();
             (terms, all) = (terms + 1, all + count);
@@ -271,7 +273,8 @@ impl TopKeywords<'_> {
             ordinals.add_up(self.shard.searcher.segment_reader(segment.ord as u32), &segment.counts, &mut sums);
         }
         // The worst bucket is on top.
-        let (mut best, mut worst) = (BinaryHeap::new(), 0);
+        let mut best = BinaryHeap::new();
+        let mut worst = 0;
         for (ordinal, count) in (0_u64..).zip(&sums) {
             if *count > worst {
                 best.push((Reverse(*count), ordinal));

@@ -54,7 +54,9 @@ impl VariableWidthHistogramAggregation {
 
     /// Checks that `buckets`, `shard_size` and `initial_buffer` are consistent.
     fn check_sizes(&self, buckets_max: usize) -> Result<()> {
-        let (name, buckets, buffer) = (&self.name, self.buckets, self.initial_buffer);
+        let name = &self.name;
+        let buckets = self.buckets;
+        let buffer = self.initial_buffer;
         let groups = self.shard_size.saturating_mul(3) / 4;
         let refuse = |reason: String| Err(Error::illegal_argument(reason));
         match () {
@@ -82,7 +84,9 @@ fn parts_of(key: &Key) -> (f64, f64, f64) {
 
 /// Merges neighboring buckets.
 fn join(buckets: Vec<Bucket>, subs: &Tree) -> Result<Bucket> {
-    let (mut sum, mut min, mut max) = (0.0, f64::INFINITY, f64::NEG_INFINITY);
+    let mut sum = 0.0;
+    let mut min = f64::INFINITY;
+    let mut max = f64::NEG_INFINITY;
     let mut joined = Bucket { key: Key::Null, doc_count: 0, known_error: 0, subs: subs.nothing() };
     for bucket in buckets.into_iter().rev() {
         let (centroid, low, high) = parts_of(&bucket.key);
@@ -254,7 +258,8 @@ impl Collector for VariableWidthCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let size = |number: i64| usize::try_from(number).unwrap_or(usize::MAX);
-        let (limit, buffer) = (size(self.asked.shard_size), size(self.asked.initial_buffer));
+        let limit = size(self.asked.shard_size);
+        let buffer = size(self.asked.initial_buffer);
         self.values.read(batch)?;
         self.chosen.clear();
         for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {

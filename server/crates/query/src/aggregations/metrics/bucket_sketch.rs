@@ -75,7 +75,8 @@ mod tests {
     #[test]
     fn a_bucket_counts_as_a_sketch_does_at_every_size() {
         for precision in [4, 5, 14] {
-            let (mut bucket, mut distinct) = (BucketSketch::default(), Distinct::new(precision));
+            let mut bucket = BucketSketch::default();
+            let mut distinct = Distinct::new(precision);
             for value in 0..60_u64 {
                 assert_eq!(bucket.add(mix64(value / 2), precision), distinct.add(mix64(value / 2)));
                 assert_eq!(bucket.count(), distinct.count(), "{value} at the precision {precision}");

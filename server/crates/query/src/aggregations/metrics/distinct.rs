@@ -230,7 +230,9 @@ fn sigma(share: f64) -> f64 {
     if share == 1.0 {
         return f64::INFINITY;
     }
-    let (mut x, mut y, mut z) = (share, 1.0, share);
+    let mut x = share;
+    let mut y = 1.0;
+    let mut z = share;
     loop {
         x *= x;
         let before = z;
@@ -246,7 +248,9 @@ fn tau(share: f64) -> f64 {
     if share == 0.0 || share == 1.0 {
         return 0.0;
     }
-    let (mut x, mut y, mut z) = (share, 1.0, 1.0 - share);
+    let mut x = share;
+    let mut y = 1.0;
+    let mut z = 1.0 - share;
     loop {
         x = x.sqrt();
         let before = z;
@@ -397,7 +401,9 @@ impl Collector for CardinalityCollector<'_> {
         if self.found.len() < buckets {
             self.memory.grow(&mut self.found, buckets)?;
         }
-        let (precision, mut last, mut added) = (self.precision, None, 0);
+        let precision = self.precision;
+        let mut last = None;
+        let mut added = 0;
         for index in 0..self.keys.read.at.len() {
             let (Some(at), Some(code)) = (self.keys.read.at.get(index).copied(), self.keys.read.values.get(index).copied()) else { break };
             let owning = batch.owning.of(at as usize);
@@ -455,7 +461,8 @@ impl Collector for CardinalityCollector<'_> {
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         self.add_seen_values()?;
-        let (found, precision) = (self.found.get_mut(owning as usize), self.precision);
+        let found = self.found.get_mut(owning as usize);
+        let precision = self.precision;
         Ok(Partial::Distinct(found.map_or_else(|| Distinct::new(precision), |sketch| sketch.take(precision))))
     }
 }
@@ -487,7 +494,8 @@ mod tests {
     #[test]
     fn sets_merge_in_any_order() {
         for (first, second) in [(0..100, 50..200), (0..100, 0..10_000), (0..9_000, 5_000..20_000)] {
-            let (mut a, mut b) = (of(first.clone()), of(second.clone()));
+            let mut a = of(first.clone());
+            let mut b = of(second.clone());
             a.merge(of(second.clone()));
             b.merge(of(first.clone()));
             assert_eq!(a.count(), b.count());

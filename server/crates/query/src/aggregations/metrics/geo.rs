@@ -36,7 +36,8 @@ const NOTHING: (f64, f64) = (f64::INFINITY, f64::NEG_INFINITY);
 
 impl Default for Places {
     fn default() -> Self {
-        let (latitudes, longitudes) = (Sum::default(), Sum::default());
+        let latitudes = Sum::default();
+        let longitudes = Sum::default();
         Places { count: 0, latitudes, longitudes, latitude: NOTHING, east: NOTHING, west: NOTHING }
     }
 }
@@ -112,10 +113,12 @@ impl Aggregation for PlacesAggregation {
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
         let places = if let Partial::Places(places) = partial { places } else { Places::default() };
-        let (mut fields, mut numbers) = (Map::new(), Vec::new());
+        let mut fields = Map::new();
+        let mut numbers = Vec::new();
         if self.kind == "geo_bounds" {
             if places.count > 0 {
-                let ((south, north), (west, east)) = (places.latitude, places.longitude(self.wraps));
+                let (south, north) = places.latitude;
+                let (west, east) = places.longitude(self.wraps);
                 let corners = json!({"top_left": {"lat": north, "lon": west}, "bottom_right": {"lat": south, "lon": east}});
                 fields.insert("bounds".to_owned(), corners);
                 numbers = vec![("top".into(), north), ("left".into(), west), ("bottom".into(), south), ("right".into(), east)];
@@ -123,7 +126,8 @@ impl Aggregation for PlacesAggregation {
         } else {
             if places.count > 0 {
                 let count = places.count as f64;
-                let (latitude, longitude) = (places.latitudes.value / count, places.longitudes.value / count);
+                let latitude = places.latitudes.value / count;
+                let longitude = places.longitudes.value / count;
                 fields.insert("location".to_owned(), json!({"lat": latitude, "lon": longitude}));
                 numbers = vec![("lat".into(), latitude), ("lon".into(), longitude)];
             }

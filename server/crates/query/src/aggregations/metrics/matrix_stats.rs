@@ -93,7 +93,8 @@ impl Matrix {
         if other.count == 0 || self.fields.len() != other.fields.len() {
             return;
         }
-        let (mine, theirs) = (self.count as f64, other.count as f64);
+        let mine = self.count as f64;
+        let theirs = other.count as f64;
         self.count += other.count;
         let count = self.count as f64;
         let mut distances = Vec::with_capacity(self.fields.len());
@@ -123,7 +124,8 @@ impl Matrix {
         let sum = if a == b {
             self.fields.get(a).map(|field| field.second)
         } else {
-            let (first, second) = (a.min(b), a.max(b));
+            let first = a.min(b);
+            let second = a.max(b);
             self.products.get(first).and_then(|products| products.get(second - first - 1)).copied()
         };
         sum.unwrap_or(f64::NAN) / (self.count as f64 - 1.0)
@@ -133,7 +135,8 @@ impl Matrix {
         if a == b {
             return 1.0;
         }
-        let (first, second) = (self.covariance(a, a), self.covariance(b, b));
+        let first = self.covariance(a, a);
+        let second = self.covariance(b, b);
         // Without variance there is no correlation.
         if first == 0.0 || second == 0.0 { f64::NAN } else { self.covariance(a, b) / (first.sqrt() * second.sqrt()) }
     }
@@ -186,7 +189,8 @@ impl Mode {
 
     /// Reduces `values`, which must be in ascending order, to one number.
     fn apply(self, values: &[f64]) -> Option<f64> {
-        let (first, last) = (values.first()?, values.last()?);
+        let first = values.first()?;
+        let last = values.last()?;
         let sum = || values.iter().sum::<f64>();
         Some(match self {
             Mode::Min => *first,
@@ -213,7 +217,9 @@ impl MatrixStatsAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (mut names, mut missing, mut mode) = (Vec::new(), Map::new(), Mode::Avg);
+        let mut names = Vec::new();
+        let mut missing = Map::new();
+        let mut mode = Mode::Avg;
         for field in params.node.fields() {
             let (key, value) = field?;
             let unexpected =
@@ -251,7 +257,8 @@ impl MatrixStatsAggregation {
 
 impl Aggregation for MatrixStatsAggregation {
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let (mut names, mut values) = (Vec::new(), Vec::new());
+        let mut names = Vec::new();
+        let mut values = Vec::new();
         for params in &self.fields {
             let Some(field) = params.resolve("matrix_stats", Accepts::Anything, building)? else { continue };
             let name = params.field.clone().unwrap_or_default();
@@ -352,7 +359,8 @@ mod tests {
         let documents = [[1.0, 2.0], [2.0, 3.0], [3.0, 5.0], [6.0, 10.0]];
         let names = ["a".to_owned(), "b".to_owned()];
         for parts in [vec![4], vec![2, 2], vec![1, 3], vec![0, 3, 1]] {
-            let (mut all, mut from) = (Matrix::default(), 0);
+            let mut all = Matrix::default();
+            let mut from = 0;
             for size in parts {
                 let mut part = Matrix::new(&names);
                 documents.iter().skip(from).take(size).for_each(|values| part.add(values));

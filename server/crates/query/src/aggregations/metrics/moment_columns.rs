@@ -101,12 +101,14 @@ impl MomentColumns {
     }
 
     pub(super) fn of(&self, bucket: u32) -> Moments {
-        let (Total { count, sum }, Ends { min, max }) = (entry(&self.totals, bucket), entry(&self.ends, bucket));
+        let Total { count, sum } = entry(&self.totals, bucket);
+        let Ends { min, max } = entry(&self.ends, bucket);
         Moments { count, sum, min, max, squares: entry(&self.squares, bucket), ..Moments::default() }
     }
 
     pub(super) fn update(&mut self, bucket: u32, change: impl FnOnce(&mut Moments)) {
-        let (mut moments, at) = (self.of(bucket), bucket as usize);
+        let mut moments = self.of(bucket);
+        let at = bucket as usize;
         change(&mut moments);
         self.totals[at] = Total { count: moments.count, sum: moments.sum };
         if let Some(ends) = self.ends.get_mut(at) {
@@ -119,7 +121,9 @@ impl MomentColumns {
 
     /// Adds each value to the bucket of its document.
     pub(super) fn add_each(&mut self, read: &Read<f64>, buckets: &[u32]) {
-        let (totals, ends, squares) = (self.totals.as_mut_slice(), self.ends.as_mut_slice(), self.squares.as_mut_slice());
+        let totals = self.totals.as_mut_slice();
+        let ends = self.ends.as_mut_slice();
+        let squares = self.squares.as_mut_slice();
         match self.needs {
             Needs::Min => each(read, buckets, |bucket, value| {
                 if value < ends[bucket].min || ends[bucket].min == f64::INFINITY {

@@ -28,7 +28,8 @@ pub struct Moments {
 
 impl Default for Moments {
     fn default() -> Self {
-        let (sum, squares) = (Sum::default(), Sum::default());
+        let sum = Sum::default();
+        let squares = Sum::default();
         Moments { count: 0, sum, squares, min: f64::INFINITY, max: f64::NEG_INFINITY, format: Format::Unmapped }
     }
 }
@@ -79,7 +80,10 @@ impl Moments {
 
     /// Adds a batch of values for one bucket. Kahan compensation is applied to the batch's subtotal, not to each value.
     pub(super) fn add_all(&mut self, values: &[f64]) {
-        let (mut sum, mut squares, mut min, mut max) = ([0.0; 4], [0.0; 4], [f64::INFINITY; 4], [f64::NEG_INFINITY; 4]);
+        let mut sum = [0.0; 4];
+        let mut squares = [0.0; 4];
+        let mut min = [f64::INFINITY; 4];
+        let mut max = [f64::NEG_INFINITY; 4];
         let (chunks, rest) = values.as_chunks::<4>();
         for chunk in chunks {
             for lane in 0..4 {
@@ -239,7 +243,9 @@ fn with_pipeline_value(metric: Metric, end: f64) -> Metric {
 
 /// Returns all derived statistics, named as in bucket paths.
 fn numbers(moments: &Moments, sigma: f64) -> [(&'static str, f64); 18] {
-    let (avg, variance, sampling) = (moments.avg(), moments.variance(), moments.variance_sampling());
+    let avg = moments.avg();
+    let variance = moments.variance();
+    let sampling = moments.variance_sampling();
     let bound = |deviation: f64, sign: f64| avg + sign * deviation * sigma;
     [
         ("count", moments.count as f64),
@@ -337,7 +343,8 @@ mod tests {
     #[test]
     fn adding_a_batch_equals_adding_values_one_by_one() {
         let values: Vec<f64> = (0..1_003).map(|value| f64::from(value % 97) - 40.5).collect();
-        let (mut one, mut all) = (Moments::default(), Moments::default());
+        let mut one = Moments::default();
+        let mut all = Moments::default();
         values.iter().for_each(|value| one.add(*value));
         all.add_all(&values);
         assert_eq!((one.count, one.min, one.max), (all.count, all.min, all.max));

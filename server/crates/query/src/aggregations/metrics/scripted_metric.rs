@@ -32,8 +32,10 @@ impl ScriptedMetricAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (init, map) = (params.parsed("init_script", Script::parse)?, params.parsed("map_script", Script::parse)?);
-        let (combine, reduce) = (params.parsed("combine_script", Script::parse)?, params.parsed("reduce_script", Script::parse)?);
+        let init = params.parsed("init_script", Script::parse)?;
+        let map = params.parsed("map_script", Script::parse)?;
+        let combine = params.parsed("combine_script", Script::parse)?;
+        let reduce = params.parsed("reduce_script", Script::parse)?;
         let shared = params.object("params")?.map(|node| node.to_value()).transpose()?;
         params.finish()?;
         let map = map.ok_or_else(|| Error::illegal_argument("Required [map_script]"))?;
@@ -58,7 +60,8 @@ impl ScriptedMetricAggregation {
 
 impl Aggregation for ScriptedMetricAggregation {
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let (stored, combine) = (&building.query.resolved.scripts, self.required(self.combine.as_ref(), "combineScript")?);
+        let stored = &building.query.resolved.scripts;
+        let combine = self.required(self.combine.as_ref(), "combineScript")?;
         self.required(self.reduce.as_ref(), "reduceScript")?;
         let init = self.init.as_ref().map(|init| self.with_params(init)?.compile(&contexts::AGGS_INIT, stored)).transpose()?;
         Ok(Box::new(ScriptedMetricCollector {

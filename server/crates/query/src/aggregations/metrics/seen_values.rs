@@ -56,7 +56,8 @@ impl<'s> SeenValues<'s> {
         if !matches!(kind, RawValues::Terms) && range / BITS_PER_DOCUMENT > documents.min(column.rows().into()) {
             return Ok(None);
         }
-        let (name, words) = (name.to_owned(), range as usize / 64 + 1);
+        let name = name.to_owned();
+        let words = range as usize / 64 + 1;
         Ok(Some(SeenValues { leaf, name, kind, column, least, words, bits: Vec::new(), read: Read::default() }))
     }
 
@@ -78,9 +79,12 @@ impl<'s> SeenValues<'s> {
         }
         self.bits.resize(self.bits.len().max(needed), 0);
         self.read.read(Some(&self.column), batch.docs);
-        let (bits, least, words) = (self.bits.as_mut_slice(), self.least, self.words);
+        let bits = self.bits.as_mut_slice();
+        let least = self.least;
+        let words = self.words;
         let mut mark = |owning: u32, value: u64| {
-            let (bit, first) = (value.wrapping_sub(least), (owning as usize).wrapping_mul(words));
+            let bit = value.wrapping_sub(least);
+            let first = (owning as usize).wrapping_mul(words);
             // In a small set most bits are already set, and a store would make the next load wait.
             if let Some(word) =
                 bits.get_mut(first.wrapping_add(bit as usize / 64)).filter(|word| words > SMALL_WORDS || **word >> (bit % 64) & 1 == 0)
@@ -123,7 +127,8 @@ impl<'s> SeenValues<'s> {
         let Some(texts) = self.leaf.view.texts(self.leaf.segment, &self.name)? else { return Ok(()) };
         let mut any = vec![0_u64; self.words];
         self.bits.chunks(self.words).for_each(|bucket| any.iter_mut().zip(bucket).for_each(|(any, word)| *any |= word));
-        let (cache, key) = (&self.leaf.view.derived, HashesOf(self.name.clone()));
+        let cache = &self.leaf.view.derived;
+        let key = HashesOf(self.name.clone());
         let seen: usize = any.iter().map(|word| word.count_ones() as usize).sum();
         let all = match cache.find::<_, Vec<u64>>(&key) {
             None if seen * TERMS_PER_SEEN >= texts.num_terms() => {

@@ -90,7 +90,8 @@ impl TDigest {
         let normalizer = compression / (4.0 * (total / compression).ln() + 24.0);
         let limit = |share: f64| share * (1.0 - share) / normalizer;
         let count = incoming.len();
-        let (mut before, mut merged) = (0.0, Vec::<Centroid>::new());
+        let mut before = 0.0;
+        let mut merged = Vec::<Centroid>::new();
         for (at, (mean, weight)) in incoming.into_iter().enumerate() {
             let may_merge = at > 1 && at + 1 < count;
             let last = if may_merge { merged.last_mut() } else { None };

@@ -54,7 +54,8 @@ impl WeightedAvgAggregation {
             values.check_field()?;
             Ok(values)
         };
-        let (mut value, weight) = (inner("value")?, inner("weight")?);
+        let mut value = inner("value")?;
+        let weight = inner("weight")?;
         value.format = params.text("format")?.or(value.format);
         params.text("value_type")?;
         params.finish()?;
@@ -70,8 +71,10 @@ impl Aggregation for WeightedAvgAggregation {
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let resolve = |values: &ValuesParams| values.resolve("weighted_avg", Accepts::Numbers, building);
         let (Some(value), Some(weight)) = (resolve(&self.value)?, resolve(&self.weight)?) else { return Ok(Box::new(Unmapped)) };
-        let (format, now_millis) = (value.format.clone(), building.query.now_millis);
-        let (values, weights) = (Doubles::new(value, now_millis)?, Doubles::new(weight, now_millis)?);
+        let format = value.format.clone();
+        let now_millis = building.query.now_millis;
+        let values = Doubles::new(value, now_millis)?;
+        let weights = Doubles::new(weight, now_millis)?;
         Ok(Box::new(WeightedCollector { values, weights, format, found: Vec::new(), memory: Arc::clone(&building.memory) }))
     }
 

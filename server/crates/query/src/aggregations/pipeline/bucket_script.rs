@@ -27,7 +27,9 @@ impl BucketScript {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, kind: &str, params: Params<'_>) -> Result<Self> {
-        let (paths, script, gaps) = (params.get("buckets_path")?, params.parsed("script", Script::parse)?, GapPolicy::read(&params)?);
+        let paths = params.get("buckets_path")?;
+        let script = params.parsed("script", Script::parse)?;
+        let gaps = GapPolicy::read(&params)?;
         let format = if kind == SELECTOR { None } else { format(&params)? };
         if let (SELECTOR, Some((key, value))) = (kind, params.first_unknown()?) {
             let reason = match value.kind_name() {

@@ -35,8 +35,13 @@ impl MovingAverage {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (mut path, mut gaps, mut window, mut predictions) = (None, GapPolicy::Skip, WINDOW_DEFAULT, None);
-        let (mut model, mut settings, mut fits) = ("simple".to_owned(), Map::new(), None);
+        let mut path = None;
+        let mut gaps = GapPolicy::Skip;
+        let mut window = WINDOW_DEFAULT;
+        let mut predictions = None;
+        let mut model = "simple".to_owned();
+        let mut settings = Map::new();
+        let mut fits = None;
         for field in params.node.fields() {
             let (key, value) = field?;
             match (key, &value.value) {
@@ -177,7 +182,8 @@ impl Pipeline for MovingAverage {
             .collect::<Result<Vec<f64>>>()?;
         let all: Vec<f64> = found.iter().copied().filter(|value| !value.is_nan()).collect();
         let model = if self.is_fitted { self.fitted(&all) } else { self.model.clone() };
-        let (mut values, mut last) = (Vec::with_capacity(all.len()), 0);
+        let mut values = Vec::with_capacity(all.len());
+        let mut last = 0;
         for (at, (row, value)) in buckets.rows.iter_mut().zip(&found).enumerate() {
             if value.is_nan() {
                 continue;

@@ -24,7 +24,9 @@ impl MovingFunction {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         let required = (params.text("buckets_path")?, params.parsed("script", Script::parse)?, params.int("window")?);
-        let (shift, gaps, format) = (params.int("shift")?.unwrap_or(0).into(), GapPolicy::read(&params)?, format(&params)?);
+        let shift = params.int("shift")?.unwrap_or(0).into();
+        let gaps = GapPolicy::read(&params)?;
+        let format = format(&params)?;
         params.check_known()?;
         let (Some(path), Some(script), Some(window)) = required else { return Err(params.required(&["buckets_path", "script", "window"])) };
         if window <= 0 {
@@ -45,7 +47,8 @@ impl Pipeline for MovingFunction {
 
     fn within(&self, name: &str, meta: Option<&serde_json::Value>, buckets: &mut BucketList, reducing: &Reducing) -> Result<()> {
         let mut runner = reducing.runner(&self.script, &contexts::MOVING_FUNCTION)?;
-        let (mut rows, mut values) = (Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut values = Vec::new();
         for row in &mut buckets.rows {
             if let Some(value) = self.gaps.number(row, &self.path)?.filter(|value| !value.is_nan()) {
                 rows.push(row);

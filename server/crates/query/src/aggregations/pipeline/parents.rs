@@ -28,7 +28,8 @@ impl CumulativeSum {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (path, format) = (buckets_path(name, &params)?, format(&params)?);
+        let path = buckets_path(name, &params)?;
+        let format = format(&params)?;
         params.finish()?;
         Ok(CumulativeSum { path, format })
     }
@@ -67,7 +68,9 @@ impl Derivative {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (path, gaps, format) = (buckets_path(name, &params)?, GapPolicy::read(&params)?, format(&params)?);
+        let path = buckets_path(name, &params)?;
+        let gaps = GapPolicy::read(&params)?;
+        let format = format(&params)?;
         let unit = params.text("unit")?.map(|text| unit_millis(&text)).transpose()?;
         params.finish()?;
         Ok(Derivative { path, gaps, format, unit })
@@ -139,7 +142,9 @@ impl SerialDifference {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let (path, gaps, format) = (buckets_path(name, &params)?, GapPolicy::read(&params)?, format(&params)?);
+        let path = buckets_path(name, &params)?;
+        let gaps = GapPolicy::read(&params)?;
+        let format = format(&params)?;
         let lag = params.int("lag")?.unwrap_or(1);
         params.finish()?;
         let lag = usize::try_from(lag).ok().filter(|lag| *lag > 0);

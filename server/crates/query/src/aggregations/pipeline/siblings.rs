@@ -62,7 +62,9 @@ impl BucketMetrics {
                 Shown::Percentiles { percents, keyed: params.flag("keyed")?.unwrap_or(true) }
             }
         };
-        let (path, gaps, format) = (buckets_path(name, &params)?, GapPolicy::read(&params)?, format(&params)?);
+        let path = buckets_path(name, &params)?;
+        let gaps = GapPolicy::read(&params)?;
+        let format = format(&params)?;
         params.finish()?;
         Ok(BucketMetrics { path, gaps, format, shown })
     }
@@ -137,7 +139,8 @@ fn with_keys(mut metric: Metric, found: &[(&str, f64)], value: f64) -> Metric {
 
 fn percentiles(values: &[f64], percents: &[f64], keyed: bool, printer: &Printer) -> Metric {
     let mut numbers = Vec::with_capacity(percents.len());
-    let (mut by_name, mut list) = (Map::new(), Vec::new());
+    let mut by_name = Map::new();
+    let mut list = Vec::new();
     for percent in percents {
         // The nearest rank, with halves rounded up.
         let rank = percent / 100.0 * values.len().saturating_sub(1) as f64;

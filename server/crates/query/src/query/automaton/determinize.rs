@@ -77,7 +77,8 @@ impl Dfa {
 }
 
 pub(super) fn determinize(expression: &Expression, states_max: usize) -> Result<Dfa> {
-    let (mut alphabet, mut pending) = (vec![0], vec![expression]);
+    let mut alphabet = vec![0];
+    let mut pending = vec![expression];
     while let Some(expression) = pending.pop() {
         pending.extend(expression.children());
         if let Expression::Class(ranges) = expression {
@@ -163,7 +164,8 @@ impl Nfa {
 
     /// Returns the epsilon closure of `pending`, keeping only nodes that consume input or accept. Empties `pending`.
     fn closure(&mut self, pending: &mut Vec<usize>) -> Result<Rc<[usize]>> {
-        let (visit, mut subset) = (self.steps, Vec::new());
+        let visit = self.steps;
+        let mut subset = Vec::new();
         while let Some(number) = pending.pop() {
             self.spend(1)?;
             let node = &mut self.nodes[number];
@@ -183,7 +185,9 @@ impl Nfa {
         let mut subsets = vec![Rc::default(), self.closure(&mut vec![entry])?];
         let mut states: foldhash::HashMap<Rc<[usize]>, u32> = subsets.iter().cloned().zip(0..).collect();
         let mut targets = vec![Vec::new(); self.alphabet.len()];
-        let (mut transitions, mut accepting, mut effort) = (Vec::new(), Vec::new(), 0);
+        let mut transitions = Vec::new();
+        let mut accepting = Vec::new();
+        let mut effort = 0;
         while let Some(subset) = subsets.get(accepting.len()).cloned() {
             // A subset of one node is already deterministic, and adds no effort.
             effort += subset.len().saturating_sub(1);

@@ -37,7 +37,8 @@ impl Expression {
 
     /// Parses a pattern with `*`, `?` and `\`.
     pub(in crate::query) fn wildcard(pattern: &str, case_insensitive: bool) -> Self {
-        let (mut parts, mut letters) = (Vec::new(), pattern.chars());
+        let mut parts = Vec::new();
+        let mut letters = pattern.chars();
         while let Some(letter) = letters.next() {
             parts.push(match letter {
                 '*' if matches!(parts.last(), Some(Expression::Repeat(..))) => continue,
@@ -119,7 +120,8 @@ pub(super) fn cases_of(letter: char, case_insensitive: bool) -> Ranges {
 /// Returns the characters outside `ranges`.
 pub(super) fn negated(mut ranges: Ranges) -> Ranges {
     ranges.sort_unstable();
-    let (mut outside, mut next) = (Vec::new(), 0);
+    let mut outside = Vec::new();
+    let mut next = 0;
     for (low, high) in ranges.into_iter().chain([(LETTER_MAX + 1, LETTER_MAX + 1)]) {
         if low > next {
             outside.push((next, low - 1));

@@ -116,7 +116,8 @@ impl TermAutomaton {
 
     /// Returns a prefix of all matching terms, and whether so few characters can follow it that most terms can be skipped.
     pub(crate) fn common_prefix(&self) -> (String, bool) {
-        let (mut prefix, mut state) = (String::new(), self.dfa.start);
+        let mut prefix = String::new();
+        let mut state = self.dfa.start;
         while let Some(letter) = self.dfa.only_letter(state) {
             prefix.push(letter);
             state = self.dfa.next(state, self.dfa.symbol(letter.into()));

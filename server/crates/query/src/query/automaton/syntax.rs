@@ -102,7 +102,9 @@ impl<'p> Parser<'p> {
         let joined = |parts: &mut Vec<Expression>, join: fn(Vec<Expression>) -> Expression| {
             if parts.len() == 1 { parts.remove(0) } else { join(std::mem::take(parts)) }
         };
-        let (mut union, mut intersection, mut sequence) = (Vec::new(), Vec::new(), Vec::new());
+        let mut union = Vec::new();
+        let mut intersection = Vec::new();
+        let mut sequence = Vec::new();
         loop {
             let operand = self.operand(depth)?;
             sequence.push(self.repeated(operand)?);
@@ -157,7 +159,8 @@ impl<'p> Parser<'p> {
         if let Some(ranges) = self.named_class()? {
             return Ok(Expression::Class(ranges));
         }
-        let (is_escaped, case_insensitive) = (self.rest.starts_with('\\'), self.options.case_insensitive);
+        let is_escaped = self.rest.starts_with('\\');
+        let case_insensitive = self.options.case_insensitive;
         Ok(match self.letter()? {
             letter if is_escaped => Expression::Class(cases_of(letter, case_insensitive)),
             '.' => Expression::any_letter(),
@@ -205,7 +208,8 @@ impl<'p> Parser<'p> {
                 continue;
             }
             // As in Lucene, a range is always case-sensitive.
-            let (low, high) = (u32::from(first), u32::from(self.letter()?));
+            let low = u32::from(first);
+            let high = u32::from(self.letter()?);
             if low > high {
                 return Err(Error::illegal_argument(format!("invalid range: from ({low}) cannot be > to ({high})")));
             }
@@ -220,7 +224,8 @@ impl<'p> Parser<'p> {
         let text = self.take_until(|letter| letter == '>');
         let bounds = if self.allows(INTERVAL) { text.split_once('-') } else { None };
         let numbers = bounds.and_then(|(first, second)| {
-            let (one, other) = (u64::from(integer(first)?), u64::from(integer(second)?));
+            let one = u64::from(integer(first)?);
+            let other = u64::from(integer(second)?);
             Some(Expression::numbers(one.min(other), one.max(other), (first.len() == second.len()).then_some(first.len())))
         });
         let numbers = numbers.ok_or_else(|| match bounds {

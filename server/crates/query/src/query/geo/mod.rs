@@ -114,7 +114,8 @@ impl GeoQuery {
 
 impl QueryBuilder for GeoQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (field, name) = (&self.field, self.name);
+        let field = &self.field;
+        let name = self.name;
         let leaf = match FieldTarget::find(context, field) {
             FieldTarget::Leaf(_, leaf) => leaf,
             _ if self.ignore_unmapped => return Ok(nothing()),
@@ -198,7 +199,8 @@ impl Shape {
     /// Returns the query for the points of a column that the shape holds. Most others are ruled out by their latitude, which leads their
     /// encoding, or by an envelope.
     fn points_in(self, path: String) -> ColumnPredicate {
-        let (envelopes, key) = (self.envelopes(), format!("{self:?}"));
+        let envelopes = self.envelopes();
+        let key = format!("{self:?}");
         let (bottom, top) = envelopes.first().map_or((-90.0, 90.0), |envelope| (envelope.min.y.max(-90.0), envelope.max.y.min(90.0)));
         let bounds = (GeoPoint { latitude: bottom, longitude: -180.0 }.encode(), GeoPoint { latitude: top, longitude: 180.0 }.encode());
         let encoded = |longitude: f64| GeoPoint { latitude: 0.0, longitude: longitude.clamp(-180.0, 180.0) }.encode() as u32;
@@ -264,7 +266,8 @@ mod tests {
         let points: Vec<GeoPoint> = (0..400).map(|_| at(degrees(90), degrees(180))).collect();
         for corners in points.chunks(4) {
             let [a, b, c, d] = *corners else { unreachable!() };
-            let (top, bottom) = (a.latitude.max(b.latitude), a.latitude.min(b.latitude));
+            let top = a.latitude.max(b.latitude);
+            let bottom = a.latitude.min(b.latitude);
             let circle = Shape::Circle { center: a, meters: distance(a, b) };
             for shape in [circle, Shape::Box { top, left: c.longitude, bottom, right: d.longitude }, Shape::Outline(corners.to_vec())] {
                 let ColumnPredicate { bounds: (low, high), accepts, .. } = shape.clone().points_in(String::new());

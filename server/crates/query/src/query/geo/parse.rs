@@ -72,7 +72,8 @@ fn point(value: &Node<'_>) -> Result<GeoPoint> {
 
 fn parse_distance(body: &Node<'_>) -> Result<Query> {
     let mut options = Options::new();
-    let (mut distance, mut unit) = (None, 1.0);
+    let mut distance = None;
+    let mut unit = 1.0;
     let mut center = GeoPoint { latitude: f64::NAN, longitude: f64::NAN };
     for field in body.fields() {
         let (key, value) = field?;

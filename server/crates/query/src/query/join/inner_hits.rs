@@ -57,7 +57,8 @@ impl Query {
 /// # Errors
 /// Two have the same name.
 pub(crate) fn inner_hits_of<'q>(queries: impl IntoIterator<Item = &'q Query>) -> Result<Vec<InnerHitsQuery<'q>>> {
-    let (mut pending, mut found) = (Vec::from_iter(queries), Vec::<InnerHitsQuery<'q>>::new());
+    let mut pending = Vec::from_iter(queries);
+    let mut found = Vec::<InnerHitsQuery<'q>>::new();
     while let Some(query) = pending.pop() {
         match (query.inner_hits(), query.downcast::<BoolQuery>()) {
             (Some(join), _) if found.iter().any(|other| other.name() == join.name()) => {

@@ -49,8 +49,14 @@ pub(crate) fn parse_has_parent(body: &Node<'_>, depth: usize) -> Result<Query> {
 fn parse(side: Side, body: &Node<'_>, depth: usize) -> Result<Query> {
     let (name, relation_key) = side.names();
     let refused = |reason: &str| Error::illegal_argument(format!("[{name}] {reason}"));
-    let (mut common, mut relation, mut query, mut inner_hits) = (Common::new(), None, None, None);
-    let (mut score_mode, mut min, mut max, mut ignore_unmapped) = (ScoreMode::None, 1, u32::MAX, false);
+    let mut common = Common::new();
+    let mut relation = None;
+    let mut query = None;
+    let mut inner_hits = None;
+    let mut score_mode = ScoreMode::None;
+    let mut min = 1;
+    let mut max = u32::MAX;
+    let mut ignore_unmapped = false;
     for field in body.fields() {
         let (key, value) = field?;
         let count = || u32::try_from(whole(value)?).map_err(|_| refused(&format!("requires non-negative '{key}' field")));
@@ -90,7 +96,8 @@ impl ParentChildQuery {
 impl QueryBuilder for ParentChildQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive(TOO_EXPENSIVE)?;
-        let (name, relation) = (self.side.names().0, &self.relation);
+        let name = self.side.names().0;
+        let relation = &self.relation;
         let (join, role) = match self.side {
             Side::Child => (Join::to_children(context.shard, relation), "child"),
             Side::Parent => (Join::to_parent(context.shard, relation), "parent"),

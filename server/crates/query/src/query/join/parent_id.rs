@@ -17,7 +17,10 @@ struct ParentIdQuery {
 }
 
 pub(crate) fn parse(body: &Node<'_>) -> Result<Query> {
-    let (mut common, mut child, mut id, mut ignore_unmapped) = (Common::new(), None, None, false);
+    let mut common = Common::new();
+    let mut child = None;
+    let mut id = None;
+    let mut ignore_unmapped = false;
     for field in body.fields() {
         let (key, value) = field?;
         match key {

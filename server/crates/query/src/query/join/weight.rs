@@ -48,7 +48,8 @@ impl JoinQuery {
     }
 
     fn run_first_pass(&self) -> Result<FirstPass> {
-        let (shard, mode) = (&self.shard, self.score_mode);
+        let shard = &self.shard;
+        let mode = self.score_mode;
         let ordinals = GlobalOrdinals::of(shard, &self.join.id_column)?;
         let mut sums = vec![Scores::default(); ordinals.count as usize];
         let filter = Filter::of(shard, &BooleanQuery::intersection(vec![self.inner.box_clone(), self.join.targets()]))?;

@@ -35,7 +35,8 @@ impl VectorFilter {
             };
             let mut required = clauses("must", &boolean.must)?;
             required.extend(clauses("filter", &boolean.filter)?);
-            let (excluded, optional) = (clauses("must_not", &boolean.must_not)?, clauses("should", &boolean.should)?);
+            let excluded = clauses("must_not", &boolean.must_not)?;
+            let optional = clauses("should", &boolean.should)?;
             return Ok(VectorFilter::Bool { required, excluded, optional, optional_min: boolean.minimum_should()? });
         }
         let filter = Filter::of(context.shard, &*query.build(&QueryContext { scope, ..context.clone() })?)?.cacheable();
@@ -73,7 +74,9 @@ impl VectorFilter {
             }
             VectorFilter::Bool { required, excluded, optional, optional_min } => {
                 let each = |filters: &[Self]| filters.iter().map(|filter| filter.matches(leaf, docs, roots)).collect::<Result<Vec<_>>>();
-                let (required, excluded, optional) = (each(required)?, each(excluded)?, each(optional)?);
+                let required = each(required)?;
+                let excluded = each(excluded)?;
+                let optional = each(optional)?;
                 Ok(selected(&|doc| {
                     let count = |found: &[Vec<BlockBits>]| found.iter().filter(|bits| has(bits, doc)).count();
                     !leaf.segment.is_deleted(doc)

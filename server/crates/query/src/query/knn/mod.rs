@@ -72,7 +72,8 @@ impl QueryBuilder for KnnQuery {
     }
 
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (name, schema) = (&self.field, &context.shard.schema);
+        let name = &self.field;
+        let schema = &context.shard.schema;
         let mapped = schema.mapping().field(name);
         if mapped.is_none() && self.ignore_unmapped {
             return Ok(nothing());
@@ -139,7 +140,8 @@ impl KnnQuery {
     fn check(&self, options: &VectorOptions) -> Result<()> {
         let refuse = |reason: &str| Err(Error::illegal_argument(reason));
         let is_binary = options.data_type == VectorDataType::Binary;
-        let (given, dimension) = (self.vector.len() * if is_binary { 8 } else { 1 }, options.dimension);
+        let given = self.vector.len() * if is_binary { 8 } else { 1 };
+        let dimension = options.dimension;
         if given != dimension {
             return refuse(&format!("Query vector has invalid dimension: {given}. Dimension should be: {dimension}"));
         }

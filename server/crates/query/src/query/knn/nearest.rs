@@ -71,7 +71,9 @@ impl Candidates<'_> {
     fn accepted(&self) -> Box<dyn Iterator<Item = u32> + '_> {
         let count = self.vectors.docs().len();
         match &self.filtered {
-            Some(blocks) if self.matches() < Some(count) => Box::new(set_bits(blocks.as_flattened()).filter_map(|doc| self.vectors.ordinal_of(doc as DocId))),
+            Some(blocks) if self.matches() < Some(count) => {
+                Box::new(set_bits(blocks.as_flattened()).filter_map(|doc| self.vectors.ordinal_of(doc as DocId)))
+            }
             _ => Box::new((0..count as u32).filter(|ordinal| self.accepts(*ordinal))),
         }
     }
@@ -90,7 +92,8 @@ impl Candidates<'_> {
     /// Returns the accepted ordinals with the same root as `ordinal`.
     fn siblings(&self, ordinal: u32) -> Vec<u32> {
         let is_sibling = |other: &u32| self.root(*other) == self.root(ordinal);
-        let (before, after) = ((0..ordinal).rev(), ordinal..self.vectors.docs().len() as u32);
+        let before = (0..ordinal).rev();
+        let after = ordinal..self.vectors.docs().len() as u32;
         before.take_while(is_sibling).chain(after.take_while(is_sibling)).filter(|other| self.accepts(*other)).collect()
     }
 }
@@ -147,7 +150,8 @@ impl<'n> Nearest<'n> {
     /// Searches the graph with growing `ef`, until it has enough root documents or leaves the radius. Returns `None` if an exact search is
     /// better.
     fn approximate(&self, segment: &Candidates<'_>, is_competitive: &dyn Fn(f32) -> bool) -> Option<Vec<Neighbor>> {
-        let (count, mut ef) = (segment.vectors.docs().len(), self.ef);
+        let count = segment.vectors.docs().len();
+        let mut ef = self.ef;
         let mut accepted = count;
         if let Some(matches) = segment.matches() {
             accepted = count.min(matches);

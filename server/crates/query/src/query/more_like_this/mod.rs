@@ -156,14 +156,16 @@ impl MoreLikeThis {
 
     /// Builds the queries for the best terms. Each uses the leaf among `numbers` in which the term has the highest document frequency.
     fn best_terms(&self, context: &QueryContext<'_>, terms: &BTreeMap<String, usize>, numbers: &[u32]) -> Result<Vec<Built>> {
-        let (schema, searcher) = (&context.shard.schema, &context.shard.searcher);
+        let schema = &context.shard.schema;
+        let searcher = &context.shard.searcher;
         let searchable = |number: &u32| schema.mapping().leaf(*number).filter(|leaf| has_terms(leaf)).zip(schema.leaf_field(*number));
         let mut best = Vec::new();
         for (text, frequency) in terms {
             if !self.filter.accepts_term(text, *frequency) || self.stop_words.contains(text) {
                 continue;
             }
-            let (mut most, mut found) = (0, None);
+            let mut most = 0;
+            let mut found = None;
             for (leaf, field) in numbers.iter().filter_map(searchable) {
                 let term = Term::from_field_text(field, text);
                 let doc_freq = term_lookups::doc_freq(context.shard, &term).map_err(index_error)?;
@@ -187,7 +189,8 @@ impl MoreLikeThis {
 /// Unlike in a `term` query, keywords are scored with BM25 too.
 fn scored_term(context: &QueryContext<'_>, leaf: &LeafField, term: &Term) -> Built {
     if leaf.field_type == FieldType::Keyword {
-        let (field, frequency) = (term.field(), term_lookups::doc_freq(context.shard, term).unwrap_or(0));
+        let field = term.field();
+        let frequency = term_lookups::doc_freq(context.shard, term).unwrap_or(0);
         return with_frequency(context, (field, field_counts(context, leaf, field)), [term], frequency, by_bm25(text_term(term)));
     }
     scored(context, leaf, std::slice::from_ref(term), word_query(context, leaf, term))

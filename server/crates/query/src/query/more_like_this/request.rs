@@ -107,7 +107,11 @@ impl Examples {
 impl Item {
     fn read(object: &Node<'_>) -> Result<Self> {
         let refuse = |what: &str| Err(Error::parse(format!("failed to parse More Like This item. {what}")));
-        let (mut item, mut index, mut id, mut routing, mut version) = (Item::default(), None, None, None, None);
+        let mut item = Item::default();
+        let mut index = None;
+        let mut id = None;
+        let mut routing = None;
+        let mut version = None;
         for entry in object.fields() {
             let (key, value) = entry?;
             match key {

@@ -32,7 +32,8 @@ pub(super) struct Contents {
 
 impl Contents {
     pub(super) fn of(index: &ShardSearcher) -> Result<Self> {
-        let (mut contents, segment) = (Contents::default(), index.searcher.segment_reader(0));
+        let mut contents = Contents::default();
+        let segment = index.searcher.segment_reader(0);
         for (field, entry) in index.schema.tantivy().fields() {
             if entry.is_indexed() {
                 let inverted = segment.inverted_index(field).map_err(index_error)?;

@@ -11,7 +11,8 @@ use tandem_mapping::{DocumentLimits, MappingRules, ParseMode};
 
 pub(super) fn index(context: &QueryContext<'_>, sources: Vec<Bytes>) -> Result<MemoryIndex> {
     let settings = context.settings;
-    let (mut schema, limits) = (Arc::clone(&context.shard.schema), DocumentLimits::from_settings(settings));
+    let mut schema = Arc::clone(&context.shard.schema);
+    let limits = DocumentLimits::from_settings(settings);
     for source in &sources {
         let parsed = schema.mapping().parse_document_within(ShardSearcher::TEMPORARY_ID, source, ParseMode::Strict, limits)?;
         if let Some(update) = parsed.dynamic_update

@@ -34,7 +34,8 @@ impl std::fmt::Debug for MatchingQueries {
 
 impl MatchingQueries {
     pub(super) fn of(context: &QueryContext<'_>, path: Arc<str>, documents: MemoryIndex) -> Result<Built> {
-        let (shard, contents) = (context.shard.clone(), Contents::of(&documents.index)?);
+        let shard = context.shard.clone();
+        let contents = Contents::of(&documents.index)?;
         let found = shard.searcher.segment_readers().iter().map(|segment| (segment.segment_id(), OnceLock::new())).collect();
         Ok(Box::new(MatchingQueries(Arc::new(Percolation { shard, path, documents, contents, found, failure: context.failure.clone() }))))
     }

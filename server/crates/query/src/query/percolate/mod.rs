@@ -39,8 +39,12 @@ struct Percolate {
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
-    let (mut common, mut query) = (Common::new(), Percolate::default());
-    let (mut index, mut id, mut routing, mut version) = (None, None, None, None);
+    let mut common = Common::new();
+    let mut query = Percolate::default();
+    let mut index = None;
+    let mut id = None;
+    let mut routing = None;
+    let mut version = None;
     for entry in body.fields() {
         let (key, value) = entry?;
         let source = |node: &Node<'_>| if node.is_object() { to_bytes(&node.to_value()?) } else { Err(wrong_kind(NAME, key, node)) };

@@ -47,7 +47,8 @@ impl Rule {
     }
 
     fn source(&self, context: &QueryContext<'_>, field: &str) -> Result<Source> {
-        let (mut inputs, mut size) = (Vec::new(), 0);
+        let mut inputs = Vec::new();
+        let mut size = 0;
         for rule in &self.intervals {
             let input = rule.source(context, field)?;
             size += input.size();
@@ -99,7 +100,8 @@ impl Rule {
     fn analyzed(&self, context: &QueryContext<'_>, field: Field, analyzer: &str) -> Result<Source> {
         let words = words(context, "intervals", analyzer, &self.text)?;
         context.count_leaves(words.len())?;
-        let (mut sources, mut next_position) = (Vec::new(), 0);
+        let mut sources = Vec::new();
+        let mut next_position = 0;
         for stacked in words.chunk_by(|one, next| one.position == next.position) {
             let source = any_of(stacked.iter().map(|word| Source::terms([Term::from_field_text(field, &word.text)])));
             // The positions of removed stop words do not count as gaps.

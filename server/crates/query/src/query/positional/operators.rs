@@ -71,7 +71,8 @@ fn chain(lists: &mut [List], gaps: &[i64], mut end: i64) -> Option<(i64, i64)> {
 fn chains<'l>(lists: &'l mut [List], gaps: &'l [i64]) -> impl Iterator<Item = Span> + 'l {
     std::iter::from_fn(move || {
         let (first, others) = lists.split_first_mut()?;
-        let (head, covered) = (first.current()?, first.covered());
+        let head = first.current()?;
+        let covered = first.covered();
         first.at += 1;
         let (end, slack) = chain(others, gaps, head.end)?;
         Some(Span { start: head.start, end, slack: slack + head.length() - covered })
@@ -107,7 +108,9 @@ pub(super) fn span_ordered(lists: &mut [List], gaps: &[i64], slop: i64, out: &mu
 ///
 /// The number of windows depends on which of two equal spans advances. This heap swaps only unequal entries, so that scores match Lucene's.
 fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: impl FnMut(Span)) {
-    let (mut heap, mut end, mut covered) = (SmallVec::<[((i64, i64), usize); 8]>::new(), 0, 0);
+    let mut heap = SmallVec::<[((i64, i64), usize); 8]>::new();
+    let mut end = 0;
+    let mut covered = 0;
     for (number, list) in lists.iter().enumerate() {
         let Some(span) = list.current() else { return };
         (end, covered) = (span.end.max(end), covered + list.covered());
@@ -158,7 +161,8 @@ pub(super) fn span_unordered(lists: &mut [List], slop: i64, out: &mut Vec<Span>)
 
 pub(super) fn repeated(spans: &[Span], times: usize, out: &mut Vec<Span>) {
     out.extend(spans.windows(times).map(|run| {
-        let (start, end) = (run[0].start, run[times - 1].end);
+        let start = run[0].start;
+        let end = run[times - 1].end;
         Span { start, end, slack: end - start - run.iter().map(Span::length).sum::<i64>() }
     }));
 }

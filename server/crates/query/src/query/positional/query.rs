@@ -85,7 +85,8 @@ impl PositionalQuery {
 
     /// Returns the position ranges of the matches in a text, given the positions of each term in it.
     pub(crate) fn spans(&self, positions: &dyn Fn(&Term) -> Vec<u32>) -> Vec<Range<u32>> {
-        let (mut leaves, mut spans) = (Vec::new(), Vec::new());
+        let mut leaves = Vec::new();
+        let mut spans = Vec::new();
         let mut matcher = Matcher::new(&self.source, &mut leaves, &self.failure);
         let mut read = |leaf: usize, out: &mut Vec<Span>| {
             out.extend(leaves[leaf].iter().flat_map(positions).map(Span::at));
@@ -191,7 +192,8 @@ impl Explain for PositionalQuery {
             };
             return Ok(Explanation::miss(format!("no matching {what}")));
         }
-        let (score, frequency) = (scorer.score(), scorer.frequency());
+        let score = scorer.score();
+        let frequency = scorer.frequency();
         let Some(weights) = &self.weights else {
             return Ok(Explanation::new(score, "Saturation function on interval frequency, computed as w * S / (S + k) from:").with([
                 Explanation::new(at.boost, "w, weight of this function"),

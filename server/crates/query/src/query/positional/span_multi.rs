@@ -136,7 +136,8 @@ pub(in crate::query) fn indexed_prefix_phrase(
     if terms.is_empty() {
         return last.into_query(context);
     }
-    let (mut offsets, mut slots) = (Vec::new(), Vec::new());
+    let mut offsets = Vec::new();
+    let mut slots = Vec::new();
     for stacked in terms.chunk_by(|one, next| one.0 == next.0) {
         offsets.push(stacked[0].0);
         slots.push(Spans::of_terms(context, &leaf.path, stacked.iter().map(|(_, term)| term.clone()).collect())?);

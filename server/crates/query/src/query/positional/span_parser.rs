@@ -57,7 +57,8 @@ impl Parser<'_> {
     }
 
     fn add_clause(&mut self, key: &str, value: &Node<'_>) -> Result<()> {
-        let (name, clause) = (self.name, Query::parse_at(value, self.depth + 1)?);
+        let name = self.name;
+        let clause = Query::parse_at(value, self.depth + 1)?;
         if clause.downcast::<SpanQuery>().is_none() {
             let subject = if key == "query" { format!("[{name}] query") } else { format!("{name} [{key}]") };
             return Err(parsing_at(value.close, format!("{subject} must be of type span query")));
@@ -116,7 +117,9 @@ impl Parser<'_> {
     fn exclusion(&mut self) -> Result<SpanKind> {
         self.read(&["include", "exclude", "pre", "post", "dist"])?.clause("include")?;
         self.clause("exclude")?;
-        let (pre, post, both) = (self.number("pre")?, self.number("post")?, self.number("dist")?);
+        let pre = self.number("pre")?;
+        let post = self.number("post")?;
+        let both = self.number("dist")?;
         if both.is_some() && pre.or(post).is_some() {
             return Err(self.error("can either use [dist] or [pre] & [post] (or none)"));
         }

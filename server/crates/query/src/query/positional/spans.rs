@@ -73,7 +73,10 @@ impl QueryBuilder for SpanQuery {
 
 impl SpanQuery {
     fn spans(&self, context: &QueryContext<'_>) -> Result<Spans> {
-        let (mut clauses, mut gaps, mut gap, mut described) = (Vec::new(), Vec::new(), 0, Vec::new());
+        let mut clauses = Vec::new();
+        let mut gaps = Vec::new();
+        let mut gap = 0;
+        let mut described = Vec::new();
         for clause in self.clauses.iter().filter_map(Query::downcast::<SpanQuery>) {
             match (&self.kind, &clause.kind) {
                 (SpanKind::Near { in_order: true, .. }, SpanKind::Gap { width }) => {
@@ -158,7 +161,9 @@ impl Spans {
 
     pub(super) fn combine(operator: Operator, clauses: Vec<Spans>, description: String) -> Spans {
         let field = clauses.first().map(|first| first.field.clone()).unwrap_or_default();
-        let (mut source, mut scoring_terms, mut scoring_prefixes) = (operator.of([]), BTreeSet::new(), BTreeSet::new());
+        let mut source = operator.of([]);
+        let mut scoring_terms = BTreeSet::new();
+        let mut scoring_prefixes = BTreeSet::new();
         for clause in clauses {
             source.inputs.push(clause.source);
             if source.positive_inputs().len() == source.inputs.len() {

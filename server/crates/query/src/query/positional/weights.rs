@@ -31,8 +31,8 @@ impl TermWeights {
         field: Field,
         terms: impl Iterator<Item = &'t Term>,
     ) -> Result<Self> {
-        let (model, field) =
-            (TermScoring::of(context, leaf, field), context.shared_field_counts(field, field_counts(context, leaf, field)));
+        let model = TermScoring::of(context, leaf, field);
+        let field = context.shared_field_counts(field, field_counts(context, leaf, field));
         let mut weights = TermWeights { model: None, omits_norms: false, field, terms: Vec::new(), words: Vec::new(), relative_idf: 0.0 };
         if let Some(model) = model {
             for term in terms {
@@ -60,7 +60,8 @@ impl TermWeights {
 
     pub(super) fn score(&self, frequency: f32, length: u32, boost: Score) -> Score {
         // A masked span can match a document that lacks the field.
-        let (frequency, length) = (frequency.into(), if self.omits_norms { 1 } else { length.max(1) }.into());
+        let frequency = frequency.into();
+        let length = if self.omits_norms { 1 } else { length.max(1) }.into();
         match (&self.model, self.words.first()) {
             (None, _) => boost,
             // In BM25 the terms differ only by the factor IDF.

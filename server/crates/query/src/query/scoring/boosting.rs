@@ -19,7 +19,10 @@ struct BoostingQuery {
 }
 
 pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
-    let (mut common, mut positive, mut negative, mut negative_boost) = (Common::new(), None, None, None);
+    let mut common = Common::new();
+    let mut positive = None;
+    let mut negative = None;
+    let mut negative_boost = None;
     for field in body.fields() {
         let (key, value) = field?;
         match (key, value.is_object()) {
@@ -43,7 +46,8 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
 
 impl QueryBuilder for BoostingQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (positive, negative) = (self.positive.build(context)?, self.negative.build(context)?);
+        let positive = self.positive.build(context)?;
+        let negative = self.negative.build(context)?;
         Ok(FormulaQuery::of(context, positive, vec![negative], Arc::new(Demotion(self.negative_boost)), None))
     }
 
@@ -72,7 +76,8 @@ impl Formula for Demotion {
     }
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String {
-        let (positive, negative) = (describe(shard, &*query.inner), describe(shard, &*query.filters[0]));
+        let positive = describe(shard, &*query.inner);
+        let negative = describe(shard, &*query.filters[0]);
         format!("FunctionScoreQuery({positive}, scored by boost(queryboost(score({negative}))^{}))", java_float(self.0))
     }
 

@@ -157,7 +157,9 @@ impl Combination {
     }
 
     fn explain_factor(&self, query: &FormulaQuery, at: Explainer<'_>, inner: &Explanation) -> Result<(f64, Explanation)> {
-        let (mode, mut factor, mut details) = (self.modes.score, Factor::default(), Vec::new());
+        let mode = self.modes.score;
+        let mut factor = Factor::default();
+        let mut details = Vec::new();
         for function in &self.functions {
             if function.filter.map_or(Ok(true), |filter| query.filter_matches(filter, at))? {
                 let value = function.open(at.shard, at.segment)?(at.doc, inner.value())?;
@@ -186,7 +188,8 @@ impl Formula for Combination {
 
     fn open(&self, segment: &SegmentReader, mut filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
         let open = |item: &Weighted| Ok((item.filter, item.open(&self.shard, segment)?, item.weight()));
-        let (mut functions, modes) = (self.functions.iter().map(open).collect::<Result<Vec<_>>>()?, self.modes);
+        let mut functions = self.functions.iter().map(open).collect::<Result<Vec<_>>>()?;
+        let modes = self.modes;
         Ok(Box::new(move |doc, score| {
             let mut factor = Factor::default();
             for (filter, evaluate, weight) in &mut functions {

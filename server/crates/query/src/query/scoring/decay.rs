@@ -64,7 +64,8 @@ struct DecayBuilder {
 
 pub(super) fn parse(shape: Shape, body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
     let malformed = |location| parsing_at(location, "malformed score function score parameters.");
-    let (mut found, mut mode) = (None, SortMode::Min);
+    let mut found = None;
+    let mut mode = SortMode::Min;
     for field in body.fields() {
         let (key, value) = field?;
         match value.to_value()? {

@@ -26,7 +26,10 @@ struct DistanceFeatureQuery {
 }
 
 pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
-    let (mut common, mut name, mut origin, mut pivot) = (Common::new(), None, None, None);
+    let mut common = Common::new();
+    let mut name = None;
+    let mut origin = None;
+    let mut pivot = None;
     for field in body.fields() {
         let (key, value) = field?;
         match key {
@@ -83,7 +86,8 @@ impl DistanceFeatureQuery {
             let reason = "Illegal type [class java.lang.Long] for [origin]! Must be of type [geo_point] or [string] for geo_point fields!";
             return Err(Error::illegal_argument(reason));
         }
-        let (origin, pivot) = (GeoPoint::read(&self.origin, false)?, meters(&self.pivot, 1.0)?);
+        let origin = GeoPoint::read(&self.origin, false)?;
+        let pivot = meters(&self.pivot, 1.0)?;
         for (name, value, limit) in [("latitude", origin.latitude, 90.0), ("longitude", origin.longitude, 180.0)] {
             if !(-limit..=limit).contains(&value) {
                 return Err(Error::illegal_argument(format!(

@@ -36,7 +36,10 @@ struct FieldValueFactor {
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
-    let (mut name, mut factor, mut modifier, mut missing) = (None, 1.0, MODIFIERS[0], None);
+    let mut name = None;
+    let mut factor = 1.0;
+    let mut modifier = MODIFIERS[0];
+    let mut missing = None;
     for field in body.fields() {
         let (key, value) = field?;
         match key {
@@ -81,7 +84,8 @@ impl FieldValueFactor {
     }
 
     fn negative(&self, result: f64, value: f64) -> Error {
-        let (result, value) = (java_double(result), java_double(value));
+        let result = java_double(result);
+        let value = java_double(value);
         let advice = match self.modifier.0 {
             name @ ("ln" | "log") => format!("; consider using {name}1p or {name}2p instead of {name} to avoid negative scores"),
             _ => String::new(),
@@ -102,7 +106,8 @@ impl FunctionBuilder for FieldValueFactor {
 impl Function for FieldValueFactor {
     fn open(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Evaluate> {
         let (path, numeric) = self.column(shard)?;
-        let (column, function) = (shard.view(segment).numbers(segment, path)?, self.clone());
+        let column = shard.view(segment).numbers(segment, path)?;
+        let function = self.clone();
         let mut values = column.map(FirstValues::new);
         Ok(Box::new(move |doc, _| {
             let least = values.as_mut().and_then(|values| match values.column().cardinality() {

@@ -192,7 +192,8 @@ impl Explain for FormulaQuery {
         let own = self.formula.explain(self, Explainer { boost, ..at }, inner)?;
         Ok(match self.min_score.filter(|minimum| own.value() < *minimum) {
             Some(minimum) => {
-                let (minimum, score) = (java_float(minimum), java_float(own.value()));
+                let minimum = java_float(minimum);
+                let score = java_float(own.value());
                 Explanation::miss(format!("Score value is too low, expected at least {minimum} but got {score}")).with([own])
             }
             None => own,

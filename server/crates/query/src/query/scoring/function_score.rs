@@ -35,7 +35,8 @@ fn failed(location: Location, reason: &str) -> Error {
 
 pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let mut query = FunctionScoreQuery { query: Query::match_all(), entries: Vec::new(), modes: Modes::default(), min_score: None };
-    let (mut common, mut functions_key) = (Common::new(), None);
+    let mut common = Common::new();
+    let mut functions_key = None;
     for field in body.fields() {
         let (key, value) = field?;
         let mut check_first =
@@ -83,7 +84,8 @@ fn parse_entry(node: &Node<'_>, depth: usize) -> Result<Entry> {
         let found = format!("expected a [{}] while parsing functions but got a [function_score] instead", node.kind_name());
         return Err(parsing_at(node.location, format!("failed to parse [START_OBJECT]. malformed query, {found}")));
     }
-    let (mut entry, mut function_key) = (Entry::default(), None);
+    let mut entry = Entry::default();
+    let mut function_key = None;
     for field in node.fields() {
         let (key, value) = field?;
         match (key, value.is_object()) {
@@ -121,7 +123,8 @@ fn parse_weight(value: &Node<'_>) -> Result<f32> {
 
 impl QueryBuilder for FunctionScoreQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (mut functions, mut filters) = (Vec::new(), Vec::new());
+        let mut functions = Vec::new();
+        let mut filters = Vec::new();
         for entry in &self.entries {
             functions.push(Weighted {
                 function: entry.function.as_ref().map(|function| function.build(context)).transpose()?,

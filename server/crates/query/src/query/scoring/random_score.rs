@@ -61,7 +61,8 @@ struct Seeded {
 
 impl Function for Seeded {
     fn open(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Evaluate> {
-        let (mut scores, seed) = (RandomScores::open(shard, segment, self.field.as_deref())?, self.seed);
+        let mut scores = RandomScores::open(shard, segment, self.field.as_deref())?;
+        let seed = self.seed;
         Ok(Box::new(move |doc, _| scores.score(doc, seed)))
     }
 

@@ -37,7 +37,9 @@ enum Function {
 }
 
 pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
-    let (mut common, mut name, mut functions) = (Common::new(), None, Vec::new());
+    let mut common = Common::new();
+    let mut name = None;
+    let mut functions = Vec::new();
     for field in body.fields() {
         let (key, value) = field?;
         match key {
@@ -153,10 +155,12 @@ fn decode(code: u64) -> f32 {
 
 /// Approximates the geometric mean of a shard's values by the mean of their codes.
 fn default_pivot(shard: &ShardSearcher, feature: &Feature) -> Result<f32> {
-    let (mut sum, mut count) = (0, 0);
+    let mut sum = 0;
+    let mut count = 0;
     for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
         let add_up = || -> Result<(u64, u64)> {
-            let (mut cursor, mut totals) = (feature.open(shard, segment)?, (0_u64, 0_u64));
+            let mut cursor = feature.open(shard, segment)?;
+            let mut totals = (0_u64, 0_u64);
             while cursor.doc != TERMINATED {
                 if !shard.hides(segment, cursor.doc) {
                     totals = (totals.0 + cursor.best(|code| code as f64), totals.1 + 1);

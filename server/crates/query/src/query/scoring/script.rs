@@ -16,7 +16,8 @@ use tantivy::{Score, SegmentReader};
 struct ScriptQuery(Script);
 
 pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
-    let (mut common, mut script) = (Common::new(), None);
+    let mut common = Common::new();
+    let mut script = None;
     for field in body.fields() {
         match field? {
             (_, value) if value.is_array() => {

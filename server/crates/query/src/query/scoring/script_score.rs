@@ -25,7 +25,10 @@ struct ScriptScoreQuery {
 }
 
 pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
-    let (mut common, mut query, mut script, mut min_score) = (Common::new(), None, None, None);
+    let mut common = Common::new();
+    let mut query = None;
+    let mut script = None;
+    let mut min_score = None;
     for field in body.fields() {
         let (key, value) = field?;
         match key {

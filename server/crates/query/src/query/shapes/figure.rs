@@ -74,9 +74,11 @@ impl Figure {
         if !self.covers_point(edge.0) || !self.covers_point(edge.1) {
             return false;
         }
-        let (mut contacts, mut shared) = (Vec::new(), Vec::new());
+        let mut contacts = Vec::new();
+        let mut shared = Vec::new();
         self.any_edge(edge.bounds(), |_, own| {
-            let (from, to) = (own.side(edge.0), own.side(edge.1));
+            let from = own.side(edge.0);
+            let to = own.side(edge.1);
             if own.meets(edge) && from == to {
                 let ends = [edge.nearest(own.0), edge.nearest(own.1)];
                 contacts.extend(ends);

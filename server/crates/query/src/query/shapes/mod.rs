@@ -117,7 +117,8 @@ impl ShapeQuery {
     }
 
     fn check_support(&self, context: &QueryContext<'_>, leaf: &LeafField, geometry: &Geometry) -> Result<()> {
-        let (field, members) = (&self.field, geometry.members());
+        let field = &self.field;
+        let members = geometry.members();
         let refuse = |reason: String| Err(context.query_shard(reason, None));
         if Surface::of(leaf.field_type) != Some(self.surface) {
             let name = if self.surface == Surface::Earth { "geo_shape" } else { "xy_shape" };

@@ -16,7 +16,8 @@ pub(super) struct Region {
 
 impl Region {
     pub(super) fn new(geometry: &Geometry, surface: Surface) -> Result<Self> {
-        let (mut exact, mut circles) = (Shape::default(), Vec::new());
+        let mut exact = Shape::default();
+        let mut circles = Vec::new();
         for member in geometry.members() {
             let Geometry::Circle(center, radius) = member else {
                 member.flatten(surface, GeometryOptions::LENIENT, &mut exact)?;

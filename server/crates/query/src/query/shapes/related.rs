@@ -52,7 +52,9 @@ impl Related {
     }
 
     fn find(&self, segment: &SegmentReader) -> Result<BitSet> {
-        let (view, mut shape, mut found) = (self.shard.view(segment), Shape::default(), BitSet::with_max_value(segment.max_doc()));
+        let view = self.shard.view(segment);
+        let mut shape = Shape::default();
+        let mut found = BitSet::with_max_value(segment.max_doc());
         let Some(column) = view.numbers(segment, &self.path)? else { return Ok(found) };
         let tree = view.derived.get(BoxesOf(Arc::clone(&self.path)), BoxTree::bytes, || -> Result<BoxTree> {
             let boxes = (0..segment.max_doc()).map(|doc| {

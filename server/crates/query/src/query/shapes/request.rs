@@ -14,7 +14,9 @@ fn unsupported(key: &str, value: &Node<'_>) -> Error {
 
 pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Query> {
     let surface = if name == "geo_shape" { Surface::Earth } else { Surface::Plane };
-    let (mut common, mut target, mut ignore_unmapped) = (Common::new(), None, false);
+    let mut common = Common::new();
+    let mut target = None;
+    let mut ignore_unmapped = false;
     for entry in body.fields() {
         let (key, value) = entry?;
         match key {
@@ -33,7 +35,8 @@ pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Que
 }
 
 fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
-    let (mut source, mut relation) = (None, Relation::Intersects);
+    let mut source = None;
+    let mut relation = Relation::Intersects;
     for entry in object.fields() {
         let (key, value) = entry?;
         match key {
@@ -70,7 +73,10 @@ fn read_geometry(value: &Node<'_>) -> Result<Geometry> {
 }
 
 fn read_indexed(object: &Node<'_>) -> Result<Option<Source>> {
-    let (mut index, mut path, mut id, mut routing) = ("shapes".to_owned(), "shape".to_owned(), None, None);
+    let mut index = "shapes".to_owned();
+    let mut path = "shape".to_owned();
+    let mut id = None;
+    let mut routing = None;
     for entry in object.fields() {
         let (key, value) = entry?;
         match key {

@@ -79,7 +79,8 @@ impl ProfileNode {
 
     fn to_json(&self, stages: &[&str]) -> Value {
         budget::tick();
-        let (timers, mut breakdown) = (self.timers.lock(), Map::new());
+        let timers = self.timers.lock();
+        let mut breakdown = Map::new();
         for stage in stages {
             let timer = timers.iter().find(|(name, _)| name == stage).map(|(_, timer)| timer);
             breakdown.insert((*stage).to_owned(), timer.map_or(0, |timer| timer.nanos()).into());

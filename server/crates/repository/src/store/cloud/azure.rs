@@ -26,7 +26,8 @@ const IDENTITY_VARIABLES: [(&str, Key); 4] = [
 /// The library's Azure client deletes only by Blob Batch, which not every kind of account and SAS token allows. Its S3 client sends the
 /// plain `DELETE` that all of them do.
 pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>) -> Result<(MicrosoftAzure, AmazonS3)> {
-    let (client, container) = (Client::of(&client::AZURE, settings, node)?, required(settings, "container")?);
+    let client = Client::of(&client::AZURE, settings, node)?;
+    let container = required(settings, "container")?;
     let unset = |key: String| Error::illegal_argument(format!("the node setting [{key}] is missing"));
     let account = client.text(&AZURE_ACCOUNT).ok_or_else(|| unset(AZURE_ACCOUNT.key_for(client.name)))?;
     check_label("container", container, "-")?;
@@ -34,7 +35,8 @@ pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>
     let endpoint = client.text(&AZURE_ENDPOINT).unwrap_or_else(|| format!("{account}.blob.{}", client.word(&AZURE_ENDPOINT_SUFFIX)));
     let endpoint = base_of(&url_of(&endpoint, "https")?);
     let builder = MicrosoftAzureBuilder::new().with_account(&account).with_container_name(container);
-    let (builder, http) = (builder.with_endpoint(endpoint.clone()), client.http()?);
+    let builder = builder.with_endpoint(endpoint.clone());
+    let http = client.http()?;
     // A builder of its own, because credentials are fetched on another way and with fewer retries. Its credential type is always set, so
     // that the library never chooses one.
     let source = builder.clone().with_retry(FEW_RETRIES).with_http_connector(Transport::new(http.clone(), Server::Credentials));

@@ -60,7 +60,8 @@ pub(super) struct Client<'a> {
 
 impl<'a> Client<'a> {
     pub(super) fn of(network: &'a Network, repository: &'a Settings, node: &'a Settings) -> Result<Self> {
-        let (kind, name) = (network.kind, repository.text("client").unwrap_or(DEFAULT_CLIENT));
+        let kind = network.kind;
+        let name = repository.text("client").unwrap_or(DEFAULT_CLIENT);
         if name != DEFAULT_CLIENT && !node.has_below(&format!("{kind}.client.{name}")) {
             return Err(Error::illegal_argument(format!("Unknown {kind} client name [{name}]")));
         }

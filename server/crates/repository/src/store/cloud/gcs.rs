@@ -12,16 +12,19 @@ use tandem_common::{Error, Result, Settings};
 
 /// Opens the bucket. Blocking.
 pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>) -> Result<GoogleCloudStorage> {
-    let (client, bucket) = (Client::of(&client::GCS, settings, node)?, required(settings, "bucket")?);
+    let client = Client::of(&client::GCS, settings, node)?;
+    let bucket = required(settings, "bucket")?;
     check_label("bucket", bucket, "-._")?;
-    let (http, builder) = (client.http()?, GoogleCloudStorageBuilder::new().with_bucket_name(bucket));
+    let http = client.http()?;
+    let builder = GoogleCloudStorageBuilder::new().with_bucket_name(bucket);
     // A builder of its own, because credentials are fetched on another way and with fewer retries.
     let source = builder.clone().with_retry(FEW_RETRIES);
     let source = if client.word(&GCS_CREDENTIALS_SOURCE) == "instance" {
         source.with_http_connector(Transport::to_metadata_service()?)
     } else {
         let file = client.text(&GCS_CREDENTIALS_FILE).or_else(|| variable("GOOGLE_APPLICATION_CREDENTIALS")).ok_or_else(|| {
-            let (file, source) = (GCS_CREDENTIALS_FILE.key_for(client.name), GCS_CREDENTIALS_SOURCE.key_for(client.name));
+            let file = GCS_CREDENTIALS_FILE.key_for(client.name);
+            let source = GCS_CREDENTIALS_SOURCE.key_for(client.name);
             Error::illegal_argument(format!("there are no credentials: set [{file}], or [{source}] to instance"))
         })?;
         source.with_application_credentials(file).with_http_connector(Transport::new(http.clone(), Server::Credentials))

@@ -125,7 +125,8 @@ impl Cloud {
     }
 
     async fn list_until(&self, folder: &str, millis: i64) -> Result<Vec<(String, u64)>> {
-        let (mut objects, mut found) = (self.bucket.list(Some(&self.path(folder)?)), Vec::new());
+        let mut objects = self.bucket.list(Some(&self.path(folder)?));
+        let mut found = Vec::new();
         while let Some(object) = objects.try_next().await.map_err(failed)? {
             if object.last_modified.timestamp_millis() <= millis {
                 found.extend(self.key(object.location.as_ref()).map(|key| (key, object.size)));

@@ -63,7 +63,8 @@ pub(super) fn unsigned(url: &str, transport: Transport) -> Result<AmazonS3> {
 
 /// Returns the URL of the bucket, and its region.
 fn address(settings: &Settings, client: &Client<'_>, variable: Variables<'_>) -> Result<(Url, String)> {
-    let (name, bucket) = (client.name, required(settings, "bucket")?);
+    let name = client.name;
+    let bucket = required(settings, "bucket")?;
     let region = settings.text("region").map(str::to_owned).or_else(|| client.text(&S3_REGION));
     let region = region.or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
     let region = region.unwrap_or_else(|| DEFAULT_REGION.to_owned());
@@ -194,7 +195,8 @@ mod tests {
     use serde_json::json;
 
     fn bucket_url(repository: &Value, node: &Value) -> Option<String> {
-        let (repository, node) = (Settings::from_json(repository).unwrap(), Settings::from_json(node).unwrap());
+        let repository = Settings::from_json(repository).unwrap();
+        let node = Settings::from_json(node).unwrap();
         let client = Client::of(&client::S3, &repository, &node).ok()?;
         address(&repository, &client, &|_| None).ok().map(|(url, _)| url.to_string())
     }

@@ -104,7 +104,9 @@ impl Credentials {
     pub(super) async fn get(&self) -> Result<Arc<AwsCredential>> {
         match self {
             Self::File(path, name) => {
-                let (target, path, name) = (path.display().to_string(), path.clone(), name.clone());
+                let target = path.display().to_string();
+                let path = path.clone();
+                let name = name.clone();
                 outside::read_files(&target, move || read_credentials(&path, &name).map(Arc::new)).await
             }
             Self::Variables(credential) => Ok(Arc::clone(credential)),
@@ -128,7 +130,10 @@ fn read_credentials(path: &Path, client: &str) -> Result<AwsCredential> {
 
 /// Reads one profile of a credentials file. Lines before the first heading belong to the default profile.
 fn profile(text: &str, name: &str) -> Option<AwsCredential> {
-    let (mut section, mut key, mut secret, mut token) = (DEFAULT_CLIENT, None, None, None);
+    let mut section = DEFAULT_CLIENT;
+    let mut key = None;
+    let mut secret = None;
+    let mut token = None;
     for line in text.lines().map(str::trim) {
         if let Some(heading) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             section = heading.trim();

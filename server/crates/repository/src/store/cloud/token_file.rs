@@ -38,7 +38,8 @@ impl<T: Debug + Send + Sync + 'static> CredentialProvider for Guarded<T> {
         if let Some((_, credential)) = cached.filter(|(obtained, _)| clock::now() < *obtained + REUSED_FOR) {
             return Ok(credential);
         }
-        let (provider, runtime) = (Arc::clone(&self.provider), Handle::current());
+        let provider = Arc::clone(&self.provider);
+        let runtime = Handle::current();
         let asked = outside::read_files(&self.file, move || Ok(runtime.block_on(provider.get_credential()))).await;
         let credential =
             asked.map_err(|error| object_store::Error::Generic { store: "credentials", source: error.to_string().into() })??;

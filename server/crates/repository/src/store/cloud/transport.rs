@@ -140,14 +140,16 @@ impl Inner {
     /// Reads the whole response, so that a connection that breaks in its middle is retried too. The outer error is that of the network.
     async fn exchange(&self, request: HttpRequest, body: Bytes) -> Result<Result<HttpResponse, HttpError>, String> {
         let (head, _) = request.into_parts();
-        let (is_listing, is_range) = (head.uri.query().is_some_and(answer::asks_for_listing), head.headers.contains_key(RANGE));
+        let is_listing = head.uri.query().is_some_and(answer::asks_for_listing);
+        let is_range = head.headers.contains_key(RANGE);
         let mut request = self.http.request(head.method.clone(), head.uri.to_string()).headers(head.headers);
         if head.method == Method::PUT || head.method == Method::POST {
             request = request.body(body);
         }
         let mut response = request.send().await.map_err(described)?;
         self.has_answered.store(true, Ordering::Relaxed);
-        let (status, mut body) = (response.status(), BytesMut::new());
+        let status = response.status();
+        let mut body = BytesMut::new();
         while let Some(chunk) = response.chunk().await.map_err(described)? {
             body.extend_from_slice(&chunk);
             if !status.is_success() && body.len() as u64 > ERROR_BYTES_MAX {

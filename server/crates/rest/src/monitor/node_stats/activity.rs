@@ -21,8 +21,10 @@ pub(super) struct TransportStatsJson {
 
 impl TransportStatsJson {
     pub(super) fn of(NodeStats { traffic, .. }: &NodeStats) -> Self {
-        let ((rx_count, rx_size_in_bytes), (tx_count, tx_size_in_bytes)) = (traffic.received, traffic.sent);
-        let (server_open, total_outbound_connections) = (traffic.accepted_open, traffic.connected);
+        let (rx_count, rx_size_in_bytes) = traffic.received;
+        let (tx_count, tx_size_in_bytes) = traffic.sent;
+        let server_open = traffic.accepted_open;
+        let total_outbound_connections = traffic.connected;
         Self { server_open, total_outbound_connections, rx_count, rx_size_in_bytes, tx_count, tx_size_in_bytes }
     }
 }
@@ -61,10 +63,13 @@ impl BreakersJson {
     pub(super) fn of(stats: &NodeStats, field_data: u64) -> Self {
         let breaker = |used: u64, limit: u64, overhead: f64, tripped: u64| {
             let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-            let (limit_size, estimated_size) = (format_bytes(limit.unsigned_abs()), format_bytes(used));
+            let limit_size = format_bytes(limit.unsigned_abs());
+            let estimated_size = format_bytes(used);
             BreakerJson { limit_size_in_bytes: limit, limit_size, estimated_size_in_bytes: used, estimated_size, overhead, tripped }
         };
-        let (bodies, aggregations, resident) = (&stats.in_flight, &stats.aggregations, stats.machine.resident);
+        let bodies = &stats.in_flight;
+        let aggregations = &stats.aggregations;
+        let resident = stats.machine.resident;
         Self {
             request: breaker(aggregations.used, aggregations.limit, 1.0, aggregations.refused),
             fielddata: breaker(field_data, stats.memory_max, 1.03, 0),

@@ -29,7 +29,8 @@ pub(super) async fn reload(app: App, call: Call) -> Result<Json<NodesJson<Reload
 }
 
 fn has_password(body: &[u8]) -> Result<bool> {
-    let (body, mut found) = (json::parse_tree(body)?, false);
+    let body = json::parse_tree(body)?;
+    let mut found = false;
     for field in body.fields() {
         let (key, value) = field?;
         if key != "secure_settings_password" {

@@ -140,7 +140,8 @@ struct GetStatsJson {
 
 impl GetStatsJson {
     fn of(stats: &ShardStats) -> Self {
-        let (millis, missing_millis) = (stats.get.millis, stats.activity.get_missing_millis);
+        let millis = stats.get.millis;
+        let missing_millis = stats.activity.get_missing_millis;
         Self {
             total: stats.get.count,
             // OpenSearch prints a zero duration in seconds.
@@ -257,7 +258,8 @@ struct MergesJson {
 
 impl MergesJson {
     fn of(stats: &ShardStats) -> Self {
-        let (total, total_time_in_millis) = (stats.merge.count, stats.merge.millis);
+        let total = stats.merge.count;
+        let total_time_in_millis = stats.merge.millis;
         Self { current: stats.merges_running, total, total_time_in_millis, total_docs: stats.merged_docs, ..Self::default() }
     }
 }
@@ -273,7 +275,8 @@ struct RefreshJson {
 
 impl RefreshJson {
     fn of(stats: &ShardStats) -> Self {
-        let (total, millis) = (stats.refresh.count, stats.refresh.millis);
+        let total = stats.refresh.count;
+        let millis = stats.refresh.millis;
         Self { total, total_time_in_millis: millis, external_total: total, external_total_time_in_millis: millis, listeners: 0 }
     }
 }

@@ -1,21 +1,21 @@
 //! The API of drills: `/_plugins/_replication/_group/{name}/_rehearsal` and `/_plugins/_replication/_rehearsals`.
 
-use crate::replication::request::CHANGE;
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json};
+use crate::replication::request::CHANGE;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
 use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
-    BranchActivityJson, BranchJson, DrillFailedPreflightJson, DrillJson, DrillProblemJson, DrillScheduleJson, DrillState,
-    DrillPreflightsJson, DrillsJson, TriedJson, WouldHaveLostJson,
+    BranchActivityJson, BranchJson, DrillFailedPreflightJson, DrillJson, DrillPreflightsJson, DrillProblemJson, DrillScheduleJson,
+    DrillState, DrillsJson, TriedJson, WouldHaveLostJson,
 };
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
 use tandem_failover::drill::{self, DrillRequest};
 use tandem_security::access;
-use tandem_state::drills::{Activity, Assessment, Contents, Ending, Phase, Drill, Schedule, PreflightResult};
+use tandem_state::drills::{Activity, Assessment, Contents, Drill, Ending, Phase, PreflightResult, Schedule};
 
 const DRILL_PATH: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
 const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
@@ -29,11 +29,9 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::POST], DRILL_PATH, DRILL_ACTION, CHANGE, open),
         Route::typed(&[Method::DELETE], DRILL_PATH, DRILL_ACTION, CHANGE, end),
-
         // The schedule.
         Route::typed(&[Method::PUT], SCHEDULE, DRILL_ACTION, CHANGE, put_schedule),
         Route::typed(&[Method::DELETE], SCHEDULE, DRILL_ACTION, CHANGE, delete_schedule),
-
         // The reports.
         Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
         Route::typed(&[Method::GET], REPORT, STATUS, &[], get),

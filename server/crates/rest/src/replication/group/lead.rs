@@ -30,12 +30,10 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         // For load balancers.
         Route::typed(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[&["index"]], leader),
-
         // The settings of automatic failover.
         Route::typed(&[Method::GET], FAILOVER_PATH, MONITOR, &[], get),
         Route::typed(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
         Route::typed(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
-
         // This cluster as a voter.
         Route::typed(&[Method::GET], "/_plugins/_replication/_votes", MONITOR, &[], votes),
         Route::typed(&[Method::POST], "/_plugins/_replication/_votes/_keep", UPDATE, &[], keep),
@@ -184,7 +182,8 @@ enum FailoverStatusJson {
 }
 
 pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
-    let (record, report) = (&*status.record, &status.report);
+    let record = &*status.record;
+    let report = &status.report;
 
     LeadJson {
         record: record_json(record, status.in_sync.iter()),
@@ -225,7 +224,8 @@ fn voter_json(record: &Record, voter: &Peer) -> VoterJson {
 }
 
 fn contacted_voter_json(record: &Record, report: &Report, voter: &Peer) -> ContactedVoterJson {
-    let (failure, objection) = (report.voters.get(&voter.uuid), report.objections.get(&voter.uuid).copied());
+    let failure = report.voters.get(&voter.uuid);
+    let objection = report.objections.get(&voter.uuid).copied();
 
     ContactedVoterJson {
         voter: voter_json(record, voter),

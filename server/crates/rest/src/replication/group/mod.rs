@@ -1,18 +1,18 @@
 //! The API of replication groups: `/_plugins/_replication/_group/{name}`.
 
+pub(super) mod drills;
 pub(super) mod lead;
 pub(super) mod operations;
 mod read;
 pub(super) mod readiness;
-pub(super) mod drills;
 mod render;
 
+use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::replication::plugin::autofollow::ACTION as DEFINE;
 use crate::replication::recovery::promote::into_dry_run;
 use crate::replication::recovery::promotions::two_leaders;
 use crate::replication::request::{CHANGE, unread};
-use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::{App, Call};
 use http::Method;
 use render::{MomentsJson, group_json, group_promotion_json, group_status_json, joined_json};
@@ -41,7 +41,6 @@ pub(super) fn routes() -> Vec<Route> {
             &[&["cluster_manager_timeout", "accept_data_loss"]],
             set_alone_after,
         ),
-
         // Control of all members at once.
         Route::typed(
             &[Method::POST],
@@ -64,7 +63,6 @@ pub(super) fn routes() -> Vec<Route> {
             &[&["cluster_manager_timeout", "drain_timeout", "dry_run"]],
             promote,
         ),
-
         // Progress.
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_status", STATUS, &[&["verbose"]], status),
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_moments", STATUS, &[&["verbose"]], points),
@@ -139,7 +137,8 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
         Err(error) => return unread(error),
     };
 
-    let (name, dry_run) = (call.value("name"), request.dry_run);
+    let name = call.value("name");
+    let dry_run = request.dry_run;
     let body = group_promotion_json(name, &admin::promote(&app.services, &call.context, name, request).await?);
     if !dry_run {
         return Json::ok(&body);

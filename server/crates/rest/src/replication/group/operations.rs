@@ -1,12 +1,12 @@
 //! The API of switchover, failback and rejoin: starting them, and `_operations`.
 
-use crate::replication::plugin::autofollow::{ACTION as DEFINE, texts};
-use crate::replication::recovery::promote::promotion_json;
-use crate::replication::request::{unread, use_roles};
-use crate::replication::plugin::status::finished_delta_json;
 use crate::framework::fields::{self, Field};
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, error_json};
+use crate::replication::plugin::autofollow::{ACTION as DEFINE, texts};
+use crate::replication::plugin::status::finished_delta_json;
+use crate::replication::recovery::promote::promotion_json;
+use crate::replication::request::{unread, use_roles};
 use crate::{App, Call};
 use http::Method;
 use std::cmp::Ordering;
@@ -45,13 +45,11 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_switchover", DEFINE, BEGIN, switchover),
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_failback", DEFINE, BEGIN, failback),
         Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_rejoin", DEFINE, BEGIN, rejoin),
-
         // For indices that are in no group.
         Route::typed(&[Method::POST], "/_plugins/_replication/_switchover", PROMOTE, BEGIN, switchover),
         Route::typed(&[Method::POST], "/_plugins/_replication/_failback", PROMOTE, BEGIN, failback),
         Route::typed(&[Method::POST], "/_plugins/_replication/_rejoin", START, BEGIN, rejoin),
         Route::typed(&[Method::POST], "/_plugins/_replication/_allow_switchover", START, &[&["cluster_manager_timeout"]], allow),
-
         // The operations that these have started.
         Route::typed(&[Method::GET], "/_plugins/_replication/_operations", STATUS, &[], list),
         Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
@@ -284,7 +282,8 @@ mod tests {
 
     #[tokio::test]
     async fn indices_are_required_without_a_group_and_refused_with_one() {
-        let of_group = |body| read_request(&Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }, Kind::Rejoin);
+        let of_group =
+            |body| read_request(&Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }, Kind::Rejoin);
         assert!(of_group("").is_ok() && of_group(r#"{"indices":["a"]}"#).is_err());
         let plain = |body| read_request(&Call::of("", body), Kind::Failback);
         assert_eq!(plain(r#"{"indices":"a*","drain_timeout":"2s"}"#).unwrap().drain_timeout, Duration::from_secs(2));

@@ -1,12 +1,12 @@
 //! Reads the bodies of the requests about groups. Unknown fields are refused.
 
+use super::lead::parse_failover;
+use crate::Call;
+use crate::framework::fields::{self, Field};
 use crate::replication::migration::push::keeps_versions;
 use crate::replication::plugin::autofollow::{read_field, texts};
 use crate::replication::recovery::promote::DRAIN;
-use super::lead::parse_failover;
 use crate::replication::request::required_fields_for;
-use crate::Call;
-use crate::framework::fields::{self, Field};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;

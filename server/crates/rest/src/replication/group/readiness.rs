@@ -6,8 +6,8 @@ use crate::{App, Call};
 use http::Method;
 use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
-    DifferencesJson, FailedPreflightJson, FindingsJson, GroupReadinessJson, LastKnownJson, LeaderReadinessJson, ProblemJson, ReadinessJson,
-    ReadinessLagJson, RetiredNameJson, StandbyReadinessJson, TakeoverJson, PreflightsJson,
+    DifferencesJson, FailedPreflightJson, FindingsJson, GroupReadinessJson, LastKnownJson, LeaderReadinessJson, PreflightsJson,
+    ProblemJson, ReadinessJson, ReadinessLagJson, RetiredNameJson, StandbyReadinessJson, TakeoverJson,
 };
 use tandem_common::units::iso_time;
 use tandem_common::wording::plain;
@@ -70,8 +70,11 @@ fn standby_readiness_json(
 fn preflights_json(preflights: &Preflights) -> PreflightsJson {
     const LISTED_MAX: usize = 100;
 
-    let failed =
-        |failed: &FailedPreflight| FailedPreflightJson { preflight: failed.kind.name().to_owned(), subject: failed.subject.clone(), reason: plain(&failed.reason) };
+    let failed = |failed: &FailedPreflight| FailedPreflightJson {
+        preflight: failed.kind.name().to_owned(),
+        subject: failed.subject.clone(),
+        reason: plain(&failed.reason),
+    };
 
     PreflightsJson {
         tried_at: iso_time(preflights.tried_at_millis),

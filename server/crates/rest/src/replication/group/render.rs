@@ -1,13 +1,13 @@
 //! The responses about groups.
 
-use crate::replication::plugin::autofollow::rule_options_json;
-use crate::replication::recovery::promote::promotion_json;
 use super::lead::{failover_json, lead_json};
 use super::operations::peer_json;
-use crate::replication::recovery::retired::retired_json;
+use crate::framework::typed::{Named, error_json, failure_json, non_empty, response};
+use crate::replication::plugin::autofollow::rule_options_json;
 use crate::replication::plugin::sections::{delay_json, group_synchronous_json, point_label_json};
 use crate::replication::plugin::status::{bare_status_json, status_json};
-use crate::framework::typed::{Named, error_json, failure_json, non_empty, response};
+use crate::replication::recovery::promote::promotion_json;
+use crate::replication::recovery::retired::retired_json;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_api::replication::{
@@ -27,7 +27,8 @@ pub(super) fn joined_json(Joined { resynced, retired, replaced }: Joined) -> Joi
 }
 
 pub(super) fn group_json(group: &Group, members: Vec<String>) -> GroupJson {
-    let (rule, options) = (&group.rule, &group.options);
+    let rule = &group.rule;
+    let options = &group.options;
     let non_empty_text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
 
     let definition = GroupDefinitionJson {

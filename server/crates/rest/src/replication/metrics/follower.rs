@@ -52,17 +52,47 @@ impl MetricsText {
         let lag = samples_of(|counters| (counters.leader_checkpoint - counters.follower_checkpoint).to_string());
         self.series("lag_operations", "gauge", "Operations that the leader has and the follower has not.", lag);
         self.series("lag_bytes", "gauge", "About how many bytes they take.", samples_of(|counters| counters.bytes_behind.to_string()));
-        self.series("lag_seconds", "gauge", "For how long the follower has been behind.", samples_of(|counters| counters.seconds_behind.to_string()));
-        self.series("leader_checkpoint", "gauge", "Sum of the leader's checkpoints.", samples_of(|counters| counters.leader_checkpoint.to_string()));
-        self.series("follower_checkpoint", "gauge", "Sum of the follower's checkpoints.", samples_of(|counters| counters.follower_checkpoint.to_string()));
+        self.series(
+            "lag_seconds",
+            "gauge",
+            "For how long the follower has been behind.",
+            samples_of(|counters| counters.seconds_behind.to_string()),
+        );
+        self.series(
+            "leader_checkpoint",
+            "gauge",
+            "Sum of the leader's checkpoints.",
+            samples_of(|counters| counters.leader_checkpoint.to_string()),
+        );
+        self.series(
+            "follower_checkpoint",
+            "gauge",
+            "Sum of the follower's checkpoints.",
+            samples_of(|counters| counters.follower_checkpoint.to_string()),
+        );
 
         let tasks = stats.indices.iter().map(|(index, counters)| (labels_of(stats, index), counters.shards.to_string()));
         self.series("shard_tasks", "gauge", "Shards that follow.", tasks);
 
-        self.series("operations_read_total", "counter", "Operations received.", samples_of(|counters| counters.operations_read.to_string()));
-        self.series("operations_written_total", "counter", "Operations written.", samples_of(|counters| counters.operations_written.to_string()));
+        self.series(
+            "operations_read_total",
+            "counter",
+            "Operations received.",
+            samples_of(|counters| counters.operations_read.to_string()),
+        );
+        self.series(
+            "operations_written_total",
+            "counter",
+            "Operations written.",
+            samples_of(|counters| counters.operations_written.to_string()),
+        );
         self.series("failed_reads_total", "counter", "Pulls that failed.", samples_of(|counters| counters.failed_reads.to_string()));
-        self.series("failed_writes_total", "counter", "Batches that could not be written.", samples_of(|counters| counters.failed_writes.to_string()));
+        self.series(
+            "failed_writes_total",
+            "counter",
+            "Batches that could not be written.",
+            samples_of(|counters| counters.failed_writes.to_string()),
+        );
     }
 
     /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the nodes of the follower's shards. Only
@@ -93,7 +123,8 @@ impl MetricsText {
         );
 
         let failed = rules.iter().flat_map(|(rule, stats)| {
-            let failures = stats.attempts.iter().filter_map(|(leader_index, attempt)| Some((leader_index, attempt, attempt.failure.as_ref()?)));
+            let failures =
+                stats.attempts.iter().filter_map(|(leader_index, attempt)| Some((leader_index, attempt, attempt.failure.as_ref()?)));
             failures.map(move |(leader_index, attempt, failure)| {
                 // A failure without a retry means that the follower's name is taken and must be freed first.
                 let reason = if attempt.retry_millis == 0 { "name_taken" } else { failure.type_name() };
@@ -109,7 +140,12 @@ impl MetricsText {
         });
         self.series("autofollow_failed_index", "gauge", "1 for each index that a rule could not start.", failed);
 
-        self.series("autofollow_failed_leader_calls_total", "counter", "Calls of a rule that failed.", samples_of(|counters| counters.failed_calls));
+        self.series(
+            "autofollow_failed_leader_calls_total",
+            "counter",
+            "Calls of a rule that failed.",
+            samples_of(|counters| counters.failed_calls),
+        );
     }
 }
 

@@ -16,7 +16,12 @@ impl MetricsText {
             samples.collect::<Vec<_>>()
         };
 
-        self.series("leader_operations_read_total", "counter", "Operations that other clusters read.", samples_of(|counters| counters.operations_read));
+        self.series(
+            "leader_operations_read_total",
+            "counter",
+            "Operations that other clusters read.",
+            samples_of(|counters| counters.operations_read),
+        );
         self.series("leader_bytes_read_total", "counter", "Their bytes.", samples_of(|counters| counters.bytes_read));
         self.series("leader_leases", "gauge", "Retention leases of followers.", samples_of(|counters| counters.leases));
         self.series("leader_history_bytes", "gauge", "Bytes of the logs.", samples_of(|counters| counters.translog_bytes));
@@ -63,7 +68,8 @@ impl MetricsText {
         });
         self.series("synchronous_alone_total", "counter", "How often the leader has gone on without the follower.", alone);
 
-        let waits: BTreeMap<String, _> = sync_states.iter().map(|(&(index, _), status)| (labels(&[("index", index)]), status.waits)).collect();
+        let waits: BTreeMap<String, _> =
+            sync_states.iter().map(|(&(index, _), status)| (labels(&[("index", index)]), status.waits)).collect();
         let waiting = waits.iter().map(|(labels, waits)| (labels.clone(), waits.waiting.to_string()));
         self.series("synchronous_waiting_writes", "gauge", "Writes that wait for followers, one for each shard of a request.", waiting);
         let times = waits.iter().flat_map(|(labels, waits)| {
@@ -76,7 +82,10 @@ impl MetricsText {
     pub(super) fn pushes(&mut self, pushes: &[Overview]) {
         let states = pushes.iter().flat_map(|push| {
             Overview::STATES.map(|state| {
-                (labels(&[("index", &push.index), ("target_alias", &push.alias), ("state", state)]), u8::from(push.state == state).to_string())
+                (
+                    labels(&[("index", &push.index), ("target_alias", &push.alias), ("state", state)]),
+                    u8::from(push.state == state).to_string(),
+                )
             })
         });
         self.series("push_state", "gauge", "1 for the state that a push is in.", states);

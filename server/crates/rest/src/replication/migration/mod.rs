@@ -3,14 +3,14 @@
 pub(super) mod changes;
 pub(super) mod push;
 
-use push::keeps_versions;
-use crate::replication::request::CHANGE;
 use crate::framework::fields::{self, Field};
 use crate::framework::params::Params;
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, Nullable, response};
+use crate::replication::request::CHANGE;
 use crate::{App, Call, search};
 use http::Method;
+use push::keeps_versions;
 use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_bridge::migrate::compare::{self, Compared, Search};
@@ -41,7 +41,6 @@ pub(super) fn routes() -> Vec<Route> {
         Route::typed(&[Method::GET], "/_plugins/_replication/_migration", STATUS, &[], list),
         Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
         Route::typed(&[Method::DELETE], ONE, UPDATE, CHANGE, forget),
-
         // The steps, in the order in which an operator takes them.
         Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_plan", UPDATE, &[], plan),
         Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_start", UPDATE, CHANGE, start),
@@ -205,12 +204,16 @@ fn searches(call: &Call) -> Result<Vec<Search>> {
 }
 
 async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> {
-    let (searches, alias, context) = (searches(&call)?, call.value("alias").to_owned(), call.context.clone());
+    let searches = searches(&call)?;
+    let alias = call.value("alias").to_owned();
+    let context = call.context.clone();
     let app = &app;
 
     // This cluster's side of each comparison goes through the handler of `_search`, as a client's would.
     let here = |Search { index, body }| {
-        let (values, context, permit) = ([("index", index)].into(), call.context.clone(), call.permit.split());
+        let values = [("index", index)].into();
+        let context = call.context.clone();
+        let permit = call.permit.split();
         async move {
             let call = Call { values, params: Params::default(), body: to_bytes(&body)?, context, accept: None, scope: None, permit };
             search::search_json(app, call).await
@@ -247,8 +250,8 @@ impl MigrationPlanJson {
         let [same, translated, without_effect, refused] =
             [Verdict::Same, Verdict::Translated, Verdict::WithoutEffect, Verdict::Refused].map(count);
 
-        let (items, left_behind) =
-            (items.into_iter().map(PlanItemJson::of).collect(), left_behind.into_iter().map(LeftBehindJson::of).collect());
+        let items = items.into_iter().map(PlanItemJson::of).collect();
+        let left_behind = left_behind.into_iter().map(LeftBehindJson::of).collect();
         Self { server, same, translated, without_effect, refused, items, left_behind, warnings }
     }
 }

@@ -1,10 +1,10 @@
 //! `_push`: keeps an index of OpenSearch or Elasticsearch current.
 
 use super::changes::start_of;
-use crate::replication::request::{CHANGE, required_fields_for};
 use crate::framework::fields::Field;
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::replication::request::{CHANGE, required_fields_for};
 use crate::{App, Call};
 use http::Method;
 use tandem_bridge::push::{self, PushRequest, ShardPush};

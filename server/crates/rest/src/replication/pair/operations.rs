@@ -1,9 +1,9 @@
 //! The routes of `tandem dr` that change a pair. Either cluster takes them.
 
 use super::protect::PROTECT;
-use crate::replication::request::typed_body;
 use crate::framework::routes::Route;
 use crate::framework::typed::Json;
+use crate::replication::request::typed_body;
 use crate::{App, Call};
 use http::Method;
 use tandem_api::pair_operations::{MaintenanceRequest, PairOperation};
@@ -19,10 +19,8 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_failover", PROTECT, PARAMETERS, failover),
         Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_switchover", PROTECT, PARAMETERS, switchover),
-
         Route::typed(&[Method::POST], MAINTENANCE, PROTECT, PARAMETERS, begin_maintenance),
         Route::typed(&[Method::DELETE], MAINTENANCE, PROTECT, PARAMETERS, end_maintenance),
-
         Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_remove", PROTECT, PARAMETERS, remove),
     ]
 }

@@ -1,9 +1,9 @@
 //! Auto-follow rules: `/_plugins/_replication/_autofollow`.
 
-use crate::replication::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::framework::fields::Field;
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
+use crate::replication::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};

@@ -1,11 +1,11 @@
 //! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks that run them.
 
 use super::autofollow::excludes;
-use crate::replication::request::{CHANGE, required_fields_for, unread, use_roles};
 use super::status::statuses_json;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json};
+use crate::replication::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
@@ -57,7 +57,6 @@ pub(crate) fn routes() -> Vec<Route> {
             &[&["pattern"]],
             status,
         ),
-
         // The tasks that the first four routes start.
         Route::typed(
             get,
@@ -147,8 +146,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_bulk_body_is_parsed_strictly_except_for_its_filters() {
-        let request = read_request(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
+        let request =
+            read_request(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
         assert_eq!((request.pattern.as_deref(), request.excludes), (Some("a*"), vec!["a1".to_owned()]));
-        assert_eq!(read_request(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(), "[1:2] [BulkReplicationRequestParser] unknown field [x]");
+        assert_eq!(
+            read_request(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(),
+            "[1:2] [BulkReplicationRequestParser] unknown field [x]"
+        );
     }
 }

@@ -1,9 +1,9 @@
 //! Controls the replication of one index: `_start`, `_stop`, `_pause`, `_resume` and `_update`.
 
-use crate::replication::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::framework::fields::{self, Field};
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json};
+use crate::replication::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;

@@ -1,11 +1,11 @@
 //! Leader-side APIs: `_followers` lists the followers and the history retained for each; `_forget_follower` removes a follower's retention
 //! leases.
 
-use crate::replication::request::{required_fields_for, unread};
 use super::sections::awaited_json;
 use crate::framework::call::INDICES;
 use crate::framework::routes::Route;
 use crate::framework::typed::{Json, response};
+use crate::replication::request::{required_fields_for, unread};
 use crate::{App, Call};
 use http::Method;
 use std::time::Duration;

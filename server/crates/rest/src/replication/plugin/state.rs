@@ -55,7 +55,8 @@ impl PersistentTasksJson {
 fn index_tasks(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Vec<PersistentTaskJson> {
     let bootstrapped = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.all_shards_have_started());
     let node = |shard| state.primary(&entry.follower_uuid, shard).and_then(|copy| copy.node.as_ref());
-    let (leader, leader_uuid) = (&entry.leader_index, &entry.leader_uuid);
+    let leader = &entry.leader_index;
+    let leader_uuid = &entry.leader_uuid;
 
     let params = TaskParamsJson::Index {
         leader_alias: entry.leader_alias.clone(),
@@ -75,7 +76,7 @@ fn index_tasks(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Ve
             follower_index_uuid: entry.follower_uuid.to_string(),
         };
         tasks.push(PersistentTaskJson::of(PersistentTask::Shard(name, shard), params, Some("FOLLOWING"), node(shard)));
-        }
+    }
     tasks
 }
 

@@ -116,7 +116,8 @@ struct FollowerStatsJson {
 impl FollowerStatsJson {
     fn of(stats: &FollowerStatsResponse) -> Self {
         let total = sum(&stats.indices);
-        let (syncing, bootstrapping) = (stats.count(FollowerState::Syncing), stats.count(FollowerState::Bootstrapping));
+        let syncing = stats.count(FollowerState::Syncing);
+        let bootstrapping = stats.count(FollowerState::Bootstrapping);
 
         Self {
             num_syncing_indices: syncing,

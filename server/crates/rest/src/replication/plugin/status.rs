@@ -1,9 +1,9 @@
 //! `_status` of follower indices.
 
-use crate::replication::recovery::promotions::{two_leaders, two_leaders_of_index};
 use super::sections::{confirmed_json, delay_json, rest_leader_json};
 use crate::framework::routes::Route;
 use crate::framework::typed::{FailureJson, Json, failure_json, non_empty};
+use crate::replication::recovery::promotions::{two_leaders, two_leaders_of_index};
 use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
@@ -165,7 +165,17 @@ fn syncing_json(SyncingDetails { leader_checkpoint, follower_checkpoint, seq_no 
 }
 
 fn bootstrap_json(bootstrap: BootstrapDetails) -> BootstrapJson {
-    let BootstrapDetails { bytes_total, bytes_recovered, bytes_percent, files_total, files_recovered, files_percent, start_time, running_time, .. } = bootstrap;
+    let BootstrapDetails {
+        bytes_total,
+        bytes_recovered,
+        bytes_percent,
+        files_total,
+        files_recovered,
+        files_percent,
+        start_time,
+        running_time,
+        ..
+    } = bootstrap;
 
     BootstrapJson { bytes_total, bytes_recovered, bytes_percent, files_total, files_recovered, files_percent, start_time, running_time }
 }
@@ -201,7 +211,8 @@ fn delta_json(deltas: &BTreeMap<u32, ShardDelta>) -> Option<DeltaJson> {
 pub(crate) fn finished_delta_json(shard: u32, outcome: &DeltaOutcome) -> ShardDeltaJson {
     let DeltaOutcome { shared, checkpoint, dropped, brought_back, removed, fetched, added, bytes_moved, bytes_total, .. } = *outcome;
     let documents = DeltaDocumentsJson { dropped, brought_back, removed, fetched, added };
-    let (node, saved) = (outcome.node.clone(), outcome.saved.clone());
+    let node = outcome.node.clone();
+    let saved = outcome.saved.clone();
 
     ShardDeltaJson {
         shard,

@@ -1,8 +1,8 @@
 //! The API of what replication has deleted: `/_plugins/_replication/_deleted`.
 
-use crate::replication::request::CHANGE;
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json};
+use crate::replication::request::CHANGE;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};

@@ -1,10 +1,10 @@
 //! Failover: `_promote` makes followers writable.
 
-use crate::replication::migration::push::keeps_versions;
-use crate::replication::request::{required_fields_for, unread};
-use crate::replication::plugin::sections::synchronous_json;
 use crate::framework::routes::Route;
 use crate::framework::typed::{Json, error_json, non_empty};
+use crate::replication::migration::push::keeps_versions;
+use crate::replication::plugin::sections::synchronous_json;
+use crate::replication::request::{required_fields_for, unread};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
@@ -42,7 +42,8 @@ async fn promote(app: App, call: Call) -> Result<Json<PromotionJson>> {
 
         // A dry run also tells what the indices of each leader would lack.
         let state = app.services.cluster.state();
-        let aliases: BTreeSet<&String> = planned.iter().filter_map(|promoted| Some(&state.replications.get(&promoted.index)?.leader_alias)).collect();
+        let aliases: BTreeSet<&String> =
+            planned.iter().filter_map(|promoted| Some(&state.replications.get(&promoted.index)?.leader_alias)).collect();
         let mut missing = Vec::new();
         for alias in aliases {
             missing.extend(readiness::missing_after_promotion(&app.services, &call.context, alias, None).await);

@@ -1,10 +1,10 @@
 //! `_promotions` lists the promotions of a cluster and the splits that they have left; `_separate` ends a split.
 
+use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::replication::group::operations::peer_json;
 use crate::replication::group::readiness::problems_of;
 use crate::replication::request::CHANGE;
-use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::{App, Call};
 use http::Method;
 use tandem_api::replication::{PromotionRecordJson, PromotionsJson, RecordedReadinessJson, SplitJson};
@@ -50,7 +50,8 @@ pub(crate) fn two_leaders(app: &App, call: &Call, group: Option<&str>) -> Option
 
 /// Returns the `two_leaders` of the status of one index.
 pub(crate) fn two_leaders_of_index(app: &App, call: &Call, name: &str) -> Option<Vec<SplitJson>> {
-    let (all, state) = (promotions::with_two_leaders(&app.services, &call.context), app.services.cluster.state());
+    let all = promotions::with_two_leaders(&app.services, &call.context);
+    let state = app.services.cluster.state();
     let index = state.indices.get(name)?;
     non_empty(all.iter().filter(|split| split.has(&state, index)).map(split_json))
 }

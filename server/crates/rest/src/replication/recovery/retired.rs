@@ -1,8 +1,8 @@
 //! The API of retired indices: `/_plugins/_replication/_retired`.
 
-use crate::replication::request::{CHANGE, typed_body};
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json};
+use crate::replication::request::{CHANGE, typed_body};
 use crate::{App, Call};
 use http::Method;
 use tandem_api::replication::RetiredJson;

@@ -66,7 +66,8 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
     let default_deadline = clock::now() + if waits { REQUEST_TIMEOUT } else { TASK_TIMEOUT };
     let deadline = if call.params.get("timeout").is_some() { call.context.deadline } else { default_deadline };
 
-    let (services, context) = (CcrServices::clone(&app.services), Context { deadline, ..call.context.clone() });
+    let services = CcrServices::clone(&app.services);
+    let context = Context { deadline, ..call.context.clone() };
     if waits {
         return Json::ok(&ResultOrTaskJson::Result(verification(services, context, VerifyOptions { depth, task: None }).await?));
     }
@@ -77,7 +78,8 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
         return Err(Error::Rejected { reason: format!("this node already runs [{RUNNING_MAX}] verifications") });
     }
 
-    let (id, progress) = (manager.background_id(), Arc::<VerifyProgress>::default());
+    let id = manager.background_id();
+    let progress = Arc::<VerifyProgress>::default();
     let context = Context { task: id, ..context };
     let guard = manager.begin_with_progress(&context, Arc::<VerifyProgress>::clone(&progress));
     manager.describe(id, || description);

@@ -57,7 +57,8 @@ impl Server {
         if config.flag("enable_ssl_client_auth", false) {
             return Err("[enable_ssl_client_auth] is not supported".into());
         }
-        let (tls, start_tls) = (config.flag("enable_ssl", false), config.flag("enable_start_tls", false));
+        let tls = config.flag("enable_ssl", false);
+        let start_tls = config.flag("enable_start_tls", false);
         let scheme = if tls && !start_tls { "ldaps" } else { "ldap" };
         let hosts: Option<Vec<Host>> = config.split_list("hosts").iter().map(|host| Host::parse(format!("{scheme}://{host}"))).collect();
         let hosts = hosts.filter(|hosts| !hosts.is_empty()).ok_or("[hosts] must list servers as host or host:port")?;

@@ -80,7 +80,8 @@ impl Session {
     }
 
     async fn in_pages(&self, base: &str, filter: &str, attributes: &[String]) -> Result<SearchResult, LdapError> {
-        let (mut ldap, pages) = (self.ldap.clone(), PagedResults::<String, Vec<String>>::new(PAGE_ENTRIES));
+        let mut ldap = self.ldap.clone();
+        let pages = PagedResults::<String, Vec<String>>::new(PAGE_ENTRIES);
         let mut stream = ldap.streaming_search_with(pages, base, Scope::Subtree, filter, attributes.to_vec()).await?;
         let mut entries = Vec::new();
         while entries.len() <= 2 * FOUND_MAX {

@@ -11,7 +11,8 @@ async fn crash_states<T>(
     check: impl AsyncFn(Arc<IndexShard>, usize) -> std::result::Result<T, String>,
 ) -> Vec<T> {
     let mut replay = disk.replay();
-    let (mut seen, mut outcomes) = (BTreeSet::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut outcomes = Vec::new();
     for position in began..=replay.len() {
         replay.advance(position);
         for variant in Variant::all(position as u64) {
@@ -37,7 +38,8 @@ const CRASH_STRIDE: usize = 9;
 
 #[tokio::test]
 async fn a_crash_at_any_moment_leaves_the_old_state_or_the_new_one() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (old, new) = diverged(&here, &there).await;
     let before = digest(&old).await;
     old.close().await.unwrap();

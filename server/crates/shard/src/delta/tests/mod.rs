@@ -98,11 +98,13 @@ fn saved(report: &DeltaReport) -> BTreeSet<(String, String, i64)> {
 
 #[tokio::test]
 async fn a_second_attempt_sets_aside_the_document_that_failed_the_first() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     here.primary().await.close().await.unwrap();
     // tantivy panics on a signed number for this column.
     here.retype("_doc_count", "u64");
-    let (target, source) = (here.reopen(2).await, there.primary().await);
+    let target = here.reopen(2).await;
+    let source = there.primary().await;
     let bad = operation("bad", WriteKind::Index { source: r#"{"_doc_count":2}"#.into() }, Condition::None);
     source.all(vec![write(0, 0), bad, write(1, 0)]).await;
     let pinned = source.begin_delta(target.request_delta("back", "delta").await.unwrap()).await.unwrap();
@@ -115,7 +117,8 @@ async fn a_second_attempt_sets_aside_the_document_that_failed_the_first() {
 #[tokio::test]
 async fn ci_an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     const DOCUMENTS: usize = 4000;
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (old, new) = pair(&here, &there, DOCUMENTS).await;
     // One operation that the follower never received, then the histories diverge.
     old.one(write(0, 7)).await.unwrap();
@@ -187,7 +190,8 @@ fn seq_no_of(pinned: &DeltaSource, id: &str) -> i64 {
 
 #[tokio::test]
 async fn a_lagging_copy_receives_new_documents_and_removes_deleted_ones() {
-    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new());
+    let here = TestStore::new().with("index.gc_deletes", "0s");
+    let there = TestStore::new();
     let (leader, follower) = pair(&here, &there, 400).await;
     leader.all((0..10).map(|id| write(id, 3)).collect()).await;
     leader.all((10..20).map(|id| delete(&format!("{id}"))).collect()).await;
@@ -208,7 +212,8 @@ async fn a_lagging_copy_receives_new_documents_and_removes_deleted_ones() {
 
 #[tokio::test]
 async fn the_deletes_of_a_resync_are_reclaimed_without_a_further_write() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (leader, follower) = pair(&here, &there, 400).await;
     leader.all((0..200).map(|id| delete(&format!("{id}"))).collect()).await;
     let (_, prepared) = delta(&follower, &leader).await;
@@ -217,14 +222,16 @@ async fn the_deletes_of_a_resync_are_reclaimed_without_a_further_write() {
         follower.inner.retire().await.unwrap();
         follower.stats().deleted_docs
     };
-    let (pause, limit) = (std::time::Duration::from_millis(10), std::time::Duration::from_secs(60));
+    let pause = std::time::Duration::from_millis(10);
+    let limit = std::time::Duration::from_secs(60);
     assert_eq!(tandem_common::poll_until(pause, limit, deleted, |deleted| *deleted == 0).await, 0);
     assert_eq!(digest(&follower).await, digest(&leader).await);
 }
 
 #[tokio::test]
 async fn a_resync_with_the_whole_translog_keeps_the_history_and_leases_of_followers() {
-    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
+    let here = TestStore::new().with("index.gc_deletes", "0s");
+    let there = TestStore::new().with("index.gc_deletes", "0s");
     let (primary, copy) = pair(&here, &there, 400).await;
     let away_since = copy.history().max_seq_no;
     primary.all((0..10).map(|id| write(id, 3)).collect()).await;
@@ -264,7 +271,8 @@ async fn a_resync_with_the_whole_translog_keeps_the_history_and_leases_of_follow
 
 #[tokio::test]
 async fn the_translog_that_a_follower_copies_is_kept_without_a_lease_that_replicas_would_have_to_serve() {
-    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
+    let here = TestStore::new().with("index.gc_deletes", "0s");
+    let there = TestStore::new().with("index.gc_deletes", "0s");
     let (leader, follower) = pair(&here, &there, 400).await;
     leader.all((0..10).map(|id| write(id, 3)).collect()).await;
     let lowest = leader.history().lowest_retained;
@@ -284,7 +292,8 @@ async fn the_translog_that_a_follower_copies_is_kept_without_a_lease_that_replic
 
 #[tokio::test]
 async fn tombstones_are_transferred_and_survive_restarts() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (leader, follower) = pair(&here, &there, 40).await;
     let deleted = leader.one(delete("1")).await.unwrap();
     leader.one(index("again", "a")).await.unwrap();

@@ -42,7 +42,8 @@ impl DeltaPeer for FailingPeer {
 async fn an_attempt_that_fails_at_any_step_changes_nothing_and_a_retry_succeeds() {
     let mut at = 0;
     loop {
-        let (here, there) = (TestStore::new(), TestStore::new());
+        let here = TestStore::new();
+        let there = TestStore::new();
         let (old, new) = diverged(&here, &there).await;
         let before = digest(&old).await;
         let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
@@ -69,7 +70,8 @@ async fn an_attempt_that_fails_at_any_step_changes_nothing_and_a_retry_succeeds(
 
 #[tokio::test]
 async fn a_complete_generation_outlives_a_crash_before_the_switch() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (old, new) = diverged(&here, &there).await;
     let (_, prepared) = delta(&old, &new).await;
     drop(old);
@@ -95,7 +97,8 @@ async fn a_complete_generation_outlives_a_crash_before_the_switch() {
 
 #[tokio::test]
 async fn the_switch_is_rejected_if_the_copy_was_activated_or_written_to() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (old, new) = diverged(&here, &there).await;
     let (_, prepared) = delta(&old, &new).await;
     old.activate_primary(PrimaryTerm(1), &alone()).await.unwrap();
@@ -107,13 +110,15 @@ async fn the_switch_is_rejected_if_the_copy_was_activated_or_written_to() {
 
 #[tokio::test]
 async fn a_field_of_another_type_has_the_documents_indexed_again() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let (old, new) = diverged(&here, &there).await;
     let typed = |kind: &str| {
         let body = serde_json::json!({"properties": {"field": {"type": kind}}});
         Arc::new(old.mapping().merge(&body, &MappingRules::default()).unwrap())
     };
-    let (long, keyword) = (typed("long"), typed("keyword"));
+    let long = typed("long");
+    let keyword = typed("keyword");
     old.set_mapping(long);
     let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
     let prepared = old.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&old, keyword.clone())).await.unwrap();
@@ -125,7 +130,8 @@ async fn a_field_of_another_type_has_the_documents_indexed_again() {
 
 #[tokio::test]
 async fn nested_objects_are_removed_and_added_with_their_root_document() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let body = serde_json::json!({"properties": {"a": {"type": "nested", "properties": {"x": {"type": "long"}}}}});
     let mapping = Arc::new(Mapping::parse(&body, &MappingRules::default()).unwrap());
     let old = here.primary().await;
@@ -157,7 +163,9 @@ async fn nested_objects_are_removed_and_added_with_their_root_document() {
 
 #[tokio::test]
 async fn unrelated_histories_and_inconsistent_responses_are_rejected() {
-    let (here, there, elsewhere) = (TestStore::new(), TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
+    let elsewhere = TestStore::new();
     let (old, new) = diverged(&here, &there).await;
     let stranger = IndexShard::create(elsewhere.open_shard(), HistoryId("stranger".into())).await.unwrap();
     let request = old.request_delta("back", "delta").await.unwrap();
@@ -224,7 +232,8 @@ impl DeltaPeer for WritingPeer {
 
 #[tokio::test]
 async fn a_source_under_writes_sends_its_pinned_state_and_later_writes_as_operations() {
-    let (here, there) = (TestStore::new(), TestStore::new().with("index.gc_deletes", "0s"));
+    let here = TestStore::new();
+    let there = TestStore::new().with("index.gc_deletes", "0s");
     let (old, new) = diverged(&here, &there).await;
     let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
     let peer = WritingPeer { source: pinned.clone(), shard: new.clone(), written: Mutex::default() };

@@ -136,7 +136,9 @@ impl Directory for NrtDirectory {
         state.forget(self.root(), path);
         let file = File::create_new(&full).map_err(|error| failed(self.inner.note_space(error)))?;
         state.uncommitted.insert(path.to_owned());
-        let (name, hasher, directory) = (path.to_owned(), BlockHasher::default(), self.clone());
+        let name = path.to_owned();
+        let hasher = BlockHasher::default();
+        let directory = self.clone();
         Ok(BufWriter::new(Box::new(NrtFile { file, name, hasher, directory, merge, unsynced_bytes: 0 })))
     }
 

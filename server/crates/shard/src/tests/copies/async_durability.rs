@@ -4,11 +4,13 @@ use super::*;
 
 #[tokio::test]
 async fn a_replica_indexes_a_large_async_load_before_the_sync_interval_ends() {
-    let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced().with("index.refresh_interval", "10ms"));
+    let here = TestStore::seldom_synced();
+    let there = TestStore::seldom_synced().with("index.refresh_interval", "10ms");
     let create = |store: &TestStore| {
         IndexShard::create(OpenShard { buffer: IndexBuffer::new(1 << 20), ..store.open_shard() }, HistoryId("h".into()))
     };
-    let (primary, b) = (create(&here).await.unwrap(), create(&there).await.unwrap());
+    let primary = create(&here).await.unwrap();
+    let b = create(&there).await.unwrap();
     primary.activate_primary(PrimaryTerm(1), &names(&["b"])).await.unwrap();
     connect(&primary, "b", &b).await;
     // No batch is throttled on the primary, and together they exceed the memory of either node.
@@ -40,7 +42,8 @@ async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them(
 
 #[tokio::test]
 async fn a_copy_is_not_in_sync_without_the_writes_that_an_async_primary_has_not_synced() {
-    let (here, there) = (TestStore::seldom_synced(), TestStore::new());
+    let here = TestStore::seldom_synced();
+    let there = TestStore::new();
     let primary = primary_with(&here, &[]).await;
     primary.one(index("1", "a")).await.unwrap();
     let b = replica(&there, 1).await;
@@ -53,12 +56,14 @@ async fn a_copy_is_not_in_sync_without_the_writes_that_an_async_primary_has_not_
 
 #[tokio::test]
 async fn a_refresh_shows_the_early_writes_while_a_copy_joins() {
-    let (here, there) = (TestStore::seldom_synced(), TestStore::new());
+    let here = TestStore::seldom_synced();
+    let there = TestStore::new();
     let primary = primary_with(&here, &[]).await;
     primary.one(index("1", "a")).await.unwrap();
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
-    let (joining, refreshing) = (primary.clone(), primary.clone());
+    let joining = primary.clone();
+    let refreshing = primary.clone();
     let joining = in_background(async move { joining.bring_in_sync(&name("b"), Duration::from_secs(30)).await });
     tokio::task::yield_now().await;
     let mut refresh = in_background(async move { refreshing.refresh().await });
@@ -71,7 +76,8 @@ async fn a_refresh_shows_the_early_writes_while_a_copy_joins() {
 
 #[tokio::test]
 async fn a_replica_that_was_read_counts_the_early_writes_of_its_former_primary() {
-    let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced());
+    let here = TestStore::seldom_synced();
+    let there = TestStore::seldom_synced();
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&old, "b", &b).await;

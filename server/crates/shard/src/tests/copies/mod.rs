@@ -77,10 +77,13 @@ async fn primary_with(store: &TestStore, others: &[&str]) -> Arc<IndexShard> {
 
 #[tokio::test]
 async fn a_write_is_acknowledged_and_visible_only_once_every_in_sync_copy_has_it() {
-    let (here, there, third) = (TestStore::new(), TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
+    let third = TestStore::new();
     let primary = primary_with(&here, &["b", "c"]).await;
     assert_eq!(primary.copies_in_sync(), names(&["b", "c"]));
-    let (b, c) = (replica(&there, 1).await, replica(&third, 1).await);
+    let b = replica(&there, 1).await;
+    let c = replica(&third, 1).await;
     connect(&primary, "b", &b).await;
     connect(&primary, "c", &c).await;
     let write = writing(&primary, vec![index("1", "a"), index("2", "a")]);
@@ -106,7 +109,8 @@ async fn a_write_is_acknowledged_and_visible_only_once_every_in_sync_copy_has_it
 
 #[tokio::test]
 async fn a_replica_refresh_waits_for_the_global_checkpoint_to_show_acknowledged_writes() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -148,7 +152,8 @@ async fn a_replica_leaves_a_read_to_its_primary_until_it_hears_what_is_acknowled
 
 #[tokio::test]
 async fn an_unrefreshed_document_does_not_keep_the_message_that_brought_it_to_a_replica() {
-    let (here, there) = (TestStore::new(), TestStore::new().with("index.refresh_interval", "-1"));
+    let here = TestStore::new();
+    let there = TestStore::new().with("index.refresh_interval", "-1");
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -169,7 +174,8 @@ async fn an_unrefreshed_document_does_not_keep_the_message_that_brought_it_to_a_
 
 #[tokio::test]
 async fn a_replica_accepts_only_contiguous_operations() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = here.primary().await;
     for text in ["a", "b", "c", "d"] {
         primary.one(index("1", text)).await.unwrap();
@@ -206,7 +212,8 @@ async fn a_replica_accepts_only_contiguous_operations() {
 
 #[tokio::test]
 async fn a_replica_waits_for_the_mapping_that_operations_need() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = here.primary().await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -229,7 +236,8 @@ async fn a_replica_waits_for_the_mapping_that_operations_need() {
 
 #[tokio::test]
 async fn a_replica_accepts_operations_even_when_its_memory_is_full() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = here.primary().await;
     primary.all((0..40).map(|id| index(&id.to_string(), &"x".repeat(100))).collect()).await;
     let open = OpenShard { buffer: IndexBuffer::new(1000), ..there.open_shard() };
@@ -285,7 +293,8 @@ async fn replication_wakes_on_a_new_operation_without_waiting_for_its_sync() {
 
 #[tokio::test]
 async fn a_joining_copy_stays_in_sync_only_if_it_catches_up() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = here.primary().await;
     primary.one(index("1", "a")).await.unwrap();
     assert!(!primary.bring_in_sync(&name("stranger"), PATIENCE).await);
@@ -298,7 +307,8 @@ async fn a_joining_copy_stays_in_sync_only_if_it_catches_up() {
     assert_eq!(primary.copies_in_sync(), alone(), "nobody waits for it any more");
     primary.one(index("2", "a")).await.unwrap();
 
-    let (joining, shard) = (primary.clone(), primary.clone());
+    let joining = primary.clone();
+    let shard = primary.clone();
     let joining = in_background(async move { joining.bring_in_sync(&name("b"), Duration::from_secs(30)).await });
     tokio::task::yield_now().await;
     let write = writing(&shard, vec![index("3", "a")]);
@@ -318,7 +328,8 @@ async fn a_joining_copy_stays_in_sync_only_if_it_catches_up() {
 
 #[tokio::test]
 async fn copies_learn_of_a_fork_when_they_are_matched() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let leader = TestStore::new();
     let leader = leader.primary().await;
     leader.all(vec![index("1", "a"), index("2", "a")]).await;
@@ -326,7 +337,8 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
     primary.activate_follower(PrimaryTerm(7), &names(&["b"])).await.unwrap();
     let b = replica(&there, 7).await;
     connect(&primary, "b", &b).await;
-    let (follower, operations) = (primary.clone(), leader.operations(SeqNo(0), usize::MAX).await.unwrap());
+    let follower = primary.clone();
+    let operations = leader.operations(SeqNo(0), usize::MAX).await.unwrap();
     let following = in_background(async move { follower.append_replicated(operations, soon()).await });
     durable(&primary, 1).await;
     let opening = primary.clone();
@@ -359,7 +371,8 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
 #[tokio::test]
 async fn a_replica_retains_history_for_the_leases_of_the_primary() {
     let keep = |store: TestStore| store.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
-    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), keep(TestStore::new()));
+    let here = TestStore::new().with("index.gc_deletes", "0s");
+    let there = keep(TestStore::new());
     let primary = here.primary().await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;

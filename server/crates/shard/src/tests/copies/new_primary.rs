@@ -4,7 +4,8 @@ use super::*;
 
 #[tokio::test]
 async fn a_new_primary_accepts_writes_at_once_but_hides_them_until_its_replicas_report() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&old, "b", &b).await;
@@ -29,7 +30,8 @@ async fn a_new_primary_accepts_writes_at_once_but_hides_them_until_its_replicas_
         let error = refused.unwrap_err();
         assert_eq!((error.status(), error.is_retryable()), (503, true), "{error}");
     }
-    let (reader, refresher) = (b.clone(), b.clone());
+    let reader = b.clone();
+    let refresher = b.clone();
     let reading = in_background(async move { reader.text("1").await });
     let refreshing = in_background(async move { refresher.refresh().await });
     tokio::task::yield_now().await;
@@ -58,7 +60,8 @@ async fn a_cancelled_role_change_can_be_retried() {
 
 #[tokio::test]
 async fn a_deposed_primary_discards_operations_that_the_new_one_lacks() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&old, "b", &b).await;
@@ -90,7 +93,8 @@ async fn a_deposed_primary_discards_operations_that_the_new_one_lacks() {
 
 #[tokio::test]
 async fn a_delayed_match_request_truncates_nothing() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let leader = TestStore::new();
     let leader = leader.primary().await;
     leader.all((0..6).map(|id| index(&id.to_string(), "a")).collect()).await;
@@ -100,7 +104,8 @@ async fn a_delayed_match_request_truncates_nothing() {
     let b = replica(&there, 7).await;
     let old = primary.history();
     connect(&primary, "b", &b).await;
-    let (follower, operations) = (primary.clone(), leader.operations(SeqNo(0), usize::MAX).await.unwrap());
+    let follower = primary.clone();
+    let operations = leader.operations(SeqNo(0), usize::MAX).await.unwrap();
     let following = in_background(async move { follower.append_replicated(operations, soon()).await });
     durable(&primary, 5).await;
     let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
@@ -118,7 +123,8 @@ async fn a_delayed_match_request_truncates_nothing() {
 
 #[tokio::test]
 async fn a_copy_reports_whether_it_has_more_than_its_primary_recovered() {
-    let (here, there) = (TestStore::new(), TestStore::new());
+    let here = TestStore::new();
+    let there = TestStore::new();
     let primary = here.primary().await;
     primary.all((0..4).map(|id| index(&id.to_string(), "a")).collect()).await;
     let b = replica(&there, 1).await;
@@ -133,7 +139,8 @@ async fn a_copy_reports_whether_it_has_more_than_its_primary_recovered() {
 
 #[tokio::test]
 async fn a_copy_has_more_than_its_primary_recovered_before_it_learns_the_global_checkpoint() {
-    let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced());
+    let here = TestStore::seldom_synced();
+    let there = TestStore::seldom_synced();
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;

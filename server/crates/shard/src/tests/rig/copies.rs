@@ -315,7 +315,8 @@ impl World {
 
     async fn ask(&mut self, question: Question) -> Result<Option<SeqNo>, String> {
         let Question { to, primary_term, lineage, end } = question;
-        let (shard, before) = (self.shard(to), self.shard(to).inner.log.cuts());
+        let shard = self.shard(to);
+        let before = self.shard(to).inner.log.cuts();
         let matched = shard.match_log(PrimaryTerm(primary_term), &lineage, end).await;
         self.count.cuts += shard.inner.log.cuts() - before;
         match matched {
@@ -360,7 +361,8 @@ impl World {
         let operations = shard.operations_for_copy(stream.next, bytes_max).await.map_err(|error| format!("reading for a copy: {error}"))?;
         let previous = SeqNo(stream.next.0 - 1);
         stream.next = operations.last().map_or(stream.next, |last| last.seq_no.next());
-        let (name, global) = (self.copies[to].name.clone(), shard.history().global_checkpoint);
+        let name = self.copies[to].name.clone();
+        let global = shard.history().global_checkpoint;
         stream.sent.push_back(Message { from, to, name, primary_term, previous, operations, global });
         Ok(())
     }
@@ -371,7 +373,8 @@ impl World {
         if self.copies[to].name != name {
             return Ok(());
         }
-        let (shard, belief) = (self.shard(to), self.copies[to].belief);
+        let shard = self.shard(to);
+        let belief = self.copies[to].belief;
         let end = operations.last().map_or(previous, |last| last.seq_no);
         let answer = {
             let mut appending = pin!(shard.append_as_replica(PrimaryTerm(primary_term), previous, operations, global, soon()));
@@ -443,7 +446,9 @@ impl World {
         if node == self.primary || primary_term != self.primary_term || !self.streams.contains_key(&(self.primary, node)) {
             return Ok(());
         }
-        let (primary, shard, name) = (self.primary, self.shard(self.primary), self.copies[node].name.clone());
+        let primary = self.primary;
+        let shard = self.shard(self.primary);
+        let name = self.copies[node].name.clone();
         let limit = Duration::from_millis(self.dice.below(3) * 100);
         let (came, pumped) = tokio::join!(shard.bring_in_sync(&name, limit), async {
             if limit.is_zero() { Ok(()) } else { self.pump(primary, node).await }
@@ -556,7 +561,8 @@ impl World {
                 must!(shard.searcher().checkpoint >= global, "copy {to} did not refresh up to [{global}]");
             }
             _ => {
-                let (end, shard) = (self.shard(from).history().max_seq_no, self.shard(from));
+                let end = self.shard(from).history().max_seq_no;
+                let shard = self.shard(from);
                 let written = shard.inner.wait(soon(), "the log", |progress| progress.local >= end).await;
                 written.map_err(|error| format!("the log of copy {from}: {error}"))?;
             }

@@ -121,7 +121,8 @@ impl Life {
 
     async fn lease(&mut self) {
         let id = format!("lease {}", self.dice.below(3));
-        let (shard, end) = (self.shard(), self.model.log.len() as i64);
+        let shard = self.shard();
+        let end = self.model.log.len() as i64;
         match self.model.leases.get(&id).copied() {
             None => {
                 let lowest = shard.history().lowest_retained.0;
@@ -180,7 +181,8 @@ impl Life {
     }
 
     async fn check(&self) {
-        let (shard, model) = (self.shard(), &self.model);
+        let shard = self.shard();
+        let model = &self.model;
         shard.refresh().await.unwrap();
         for id in (0..IDS).map(|id| id.to_string()) {
             let expected = model.states.get(&id).filter(|state| state.source.is_some()).cloned();

@@ -2,33 +2,33 @@
 //!
 //! | bug | found by |
 //! |---|---|
-//! | `SyncSkipped` | `single_writes_survive_every_crash` |
-//! | `AcknowledgedBeforeSync` | `single_writes_survive_every_crash` |
-//! | `SyncRetried` | `ci_a_device_that_fails_once_loses_nothing_acknowledged` |
-//! | `TailNotWrittenAgain` | `ci_a_device_that_fails_once_loses_nothing_acknowledged` |
-//! | `CutTooFar` | `restarts_survive_every_crash` |
-//! | `LogChecksumSkipped` | `ci_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
-//! | `IndexChecksumSkipped` | `ci_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
-//! | `NameReused` | `bulks_survive_every_crash` |
-//! | `LogNameNotSynced` | `bulks_survive_every_crash` |
-//! | `CheckpointAfterRoll` | `bulks_survive_every_crash` |
-//! | `AppliedAboveGlobal` | `single_writes_survive_every_crash` |
-//! | `RefreshedBeforeApplied` | `updates_and_deletions_survive_every_crash` |
-//! | `DeletionLost` | `updates_and_deletions_survive_every_crash` |
-//! | `TombstoneLost` | `updates_and_deletions_survive_every_crash` |
-//! | `CommitAhead` | `flushes_survive_every_crash` |
-//! | `SegmentNotSynced` | `flushes_survive_every_crash` |
-//! | `SegmentNameNotSynced` | `leases_survive_every_crash` |
-//! | `TrimmedAboveLease` | `leases_survive_every_crash` |
-//! | `LeaseNotStored` | `leases_survive_every_crash` |
-//! | `TermNotStored` | `changes_of_role_survive_every_crash` |
+//! | `SyncSkipped` | `ci_single_writes_survive_every_crash` |
+//! | `AcknowledgedBeforeSync` | `ci_single_writes_survive_every_crash` |
+//! | `SyncRetried` | `nightly_a_device_that_fails_once_loses_nothing_acknowledged` |
+//! | `TailNotWrittenAgain` | `nightly_a_device_that_fails_once_loses_nothing_acknowledged` |
+//! | `CutTooFar` | `ci_restarts_survive_every_crash` |
+//! | `LogChecksumSkipped` | `nightly_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
+//! | `IndexChecksumSkipped` | `nightly_a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless` |
+//! | `NameReused` | `ci_bulks_survive_every_crash` |
+//! | `LogNameNotSynced` | `ci_bulks_survive_every_crash` |
+//! | `CheckpointAfterRoll` | `ci_bulks_survive_every_crash` |
+//! | `AppliedAboveGlobal` | `ci_single_writes_survive_every_crash` |
+//! | `RefreshedBeforeApplied` | `ci_updates_and_deletions_survive_every_crash` |
+//! | `DeletionLost` | `ci_updates_and_deletions_survive_every_crash` |
+//! | `TombstoneLost` | `ci_updates_and_deletions_survive_every_crash` |
+//! | `CommitAhead` | `ci_flushes_survive_every_crash` |
+//! | `SegmentNotSynced` | `ci_flushes_survive_every_crash` |
+//! | `SegmentNameNotSynced` | `ci_leases_survive_every_crash` |
+//! | `TrimmedAboveLease` | `ci_leases_survive_every_crash` |
+//! | `LeaseNotStored` | `ci_leases_survive_every_crash` |
+//! | `TermNotStored` | `ci_changes_of_role_survive_every_crash` |
 //! | `LibraryPanics` | `a_panic_of_the_index_library_fails_the_copy_alone` |
-//! | `FullDiskForgets` | `ci_a_disk_that_is_full_for_a_moment_loses_nothing_and_heals` |
-//! | `CopyNotCounted` | `ci_copies_agree_whatever_happens` |
-//! | `LowerTermAccepted` | `ci_copies_agree_whatever_happens` |
-//! | `GlobalAboveLocal` | `ci_copies_agree_whatever_happens` |
-//! | `CutSkipped` | `ci_copies_agree_whatever_happens` |
-//! | `CopyAcknowledgedBeforeSync` | `ci_copies_agree_whatever_happens` |
+//! | `FullDiskForgets` | `nightly_a_disk_that_is_full_for_a_moment_loses_nothing_and_heals` |
+//! | `CopyNotCounted` | `nightly_copies_agree_whatever_happens` |
+//! | `LowerTermAccepted` | `nightly_copies_agree_whatever_happens` |
+//! | `GlobalAboveLocal` | `nightly_copies_agree_whatever_happens` |
+//! | `CutSkipped` | `nightly_copies_agree_whatever_happens` |
+//! | `CopyAcknowledgedBeforeSync` | `nightly_copies_agree_whatever_happens` |
 
 use super::crash_states::enumerate;
 use super::faults::fail_everywhere;

@@ -174,7 +174,9 @@ async fn racing(rig: &mut Rig) -> Result<()> {
         rig.journal.asked.extend(asked.iter().flatten().cloned());
         let mut parsed = batches.into_iter().map(|batch| batch.into_iter().map(|operation| shard.parse_any(operation)).collect());
         let mut next = || parsed.next().unwrap();
-        let (first, second, third) = (next(), next(), next());
+        let first = next();
+        let second = next();
+        let third = next();
         let position = |result| (result, rig.disk.position());
         let deadline = rig.deadline();
         let writes = async {

@@ -89,7 +89,8 @@ pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject
     let Some(primary) = subject.primary_node().and_then(|id| routing_nodes.nodes.get(id)) else {
         return no(|| "primary shard for this replica is not yet active".into());
     };
-    let (new, (incoming, outgoing)) = (is_of_new_index(subject), peer_limits(rules, subject));
+    let new = is_of_new_index(subject);
+    let (incoming, outgoing) = peer_limits(rules, subject);
     let key = move |other| if new { INITIAL_REPLICAS } else { other };
     if node.incoming >= incoming {
         return throttle(move || {

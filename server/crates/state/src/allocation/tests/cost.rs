@@ -16,7 +16,8 @@ pub(in crate::allocation) fn count_question() {
 
 /// Starts copies until the cluster is at rest. Returns the mean number of questions for a start.
 fn settle_counting(state: &mut ClusterState) -> usize {
-    let (before, mut started) = (QUESTIONS.get(), 0);
+    let before = QUESTIONS.get();
+    let mut started = 0;
     while let Some(start) = starts(state).pop() {
         Command::ShardStarted(start).apply(state, &mut Facts::new(((before as u64) << 32) + started as u64, 1_000)).unwrap();
         started += 1;
@@ -44,7 +45,8 @@ fn costs_with(indices: usize, shards_per_node: &str) -> [usize; 2] {
 #[test]
 fn a_start_costs_the_same_with_ten_times_the_indices_during_a_drain_and_after_it() {
     for shards_per_node in ["-1", "1000"] {
-        let (few, many) = (costs_with(8, shards_per_node), costs_with(80, shards_per_node));
+        let few = costs_with(8, shards_per_node);
+        let many = costs_with(80, shards_per_node);
         assert!(few.iter().zip(many).all(|(few, many)| many <= few * 2), "limit {shards_per_node}: {few:?} questions, then {many:?}");
     }
 }

@@ -37,7 +37,8 @@ fn a_relocated_primary_gets_a_new_term_and_its_source_leaves_in_sync_set() {
     let mut state = cluster(&["a", "b"]);
     create(&mut state, "i", 1, 0);
     settle(&mut state);
-    let (from, old) = (node_of(&copies(&state, "i")[0]), copies(&state, "i")[0].allocation_id.clone().unwrap());
+    let from = node_of(&copies(&state, "i")[0]);
+    let old = copies(&state, "i")[0].allocation_id.clone().unwrap();
     let to = if from == "a" { "b" } else { "a" };
     reroute(&mut state, RerouteCommand::Move { index: "i".into(), shard: 0, from_node: from, to_node: to.into() }).unwrap();
     assert_eq!(copies(&state, "i").len(), 2);

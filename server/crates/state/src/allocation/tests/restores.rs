@@ -22,7 +22,9 @@ fn indices(described: &[&str]) -> Vec<IndexMetadata> {
             let is_write_index = word.ends_with('*').then_some(true);
             (word.trim_end_matches('*').to_owned(), AliasMetadata { is_write_index, ..AliasMetadata::default() })
         };
-        let (repository, snapshot, restore) = ("r".into(), "t".into(), "id".into());
+        let repository = "r".into();
+        let snapshot = "t".into();
+        let restore = "id".into();
         let from = SnapshotSource { repository, snapshot, index: name.into(), record: String::new(), restore, replay: None };
         let origin = IndexOrigin::Snapshot(Box::new(from));
         indices.push(IndexMetadata {

@@ -47,7 +47,9 @@ impl Dice {
 
 /// Makes one change. Most are starts of copies, so that the cluster also comes to rest.
 fn step(state: &mut ClusterState, dice: &mut Dice, has_sizes: bool) {
-    let (node, name, starts) = (dice.pick(&NODES), format!("i{}", dice.below(12)), starts(state));
+    let node = dice.pick(&NODES);
+    let name = format!("i{}", dice.below(12));
+    let starts = starts(state);
     let uuids = vec![IndexUuid(name.clone())];
     if has_sizes && dice.below(6) == 0 {
         let disk = disk(dice.pick(&[0, 100, 300, 1_000]));
@@ -68,7 +70,8 @@ fn step(state: &mut ClusterState, dice: &mut Dice, has_sizes: bool) {
         0 => Command::DeleteIndex(DeleteIndex { uuids }),
         1 => Command::SetIndexState(SetIndexState { uuids, state: dice.pick(&[IndexState::Open, IndexState::Close]) }),
         2..=4 => {
-            let ((key, values), mut changes) = (dice.pick(&OF_INDEX), Settings::new());
+            let (key, values) = dice.pick(&OF_INDEX);
+            let mut changes = Settings::new();
             changes.set(key, dice.pick(&values));
             Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None })
         }
@@ -86,7 +89,10 @@ fn step(state: &mut ClusterState, dice: &mut Dice, has_sizes: bool) {
         11 => Command::Reroute(Reroute { retry_failed: true, ..Reroute::default() }),
         12..=15 => {
             let copy = dice.pick(&starts);
-            let (uuid, shard, allocation_id, by) = (copy.uuid, copy.shard, copy.allocation_id, copy.by);
+            let uuid = copy.uuid;
+            let shard = copy.shard;
+            let allocation_id = copy.allocation_id;
+            let by = copy.by;
             Command::ShardFailed(ShardFailed { uuid, shard, allocation_id, by, reason: "broken".into(), in_favour_of: None })
         }
         _ => Command::ShardStarted(dice.pick(&starts)),
@@ -97,9 +103,12 @@ fn step(state: &mut ClusterState, dice: &mut Dice, has_sizes: bool) {
 
 #[test]
 fn ci_what_an_allocation_remembers_changes_no_decision() {
-    let (mut steps_with_gates, mut steps_with_forced_moves, mut steps_with_rebalances) = (0, 0, 0);
+    let mut steps_with_gates = 0;
+    let mut steps_with_forced_moves = 0;
+    let mut steps_with_rebalances = 0;
     for seed in 0..24 {
-        let (mut state, mut dice) = (cluster(&NODES), Dice(Facts::new(seed, 0)));
+        let mut state = cluster(&NODES);
+        let mut dice = Dice(Facts::new(seed, 0));
         for limit in ["node_concurrent_recoveries", "node_initial_primaries_recoveries", "node_initial_replicas_recoveries"] {
             set(&mut state, &format!("cluster.routing.allocation.{limit}"), "1");
         }
@@ -137,7 +146,8 @@ fn an_index_is_rebalanced_by_the_allocation_whose_forced_move_makes_it_uneven() 
             copy.state = if name == "y" && !copy.primary { CopyState::Initializing } else { CopyState::Started };
         }
     }
-    let (uuids, mut changes) = (vec![IndexUuid("x".into())], Settings::new());
+    let uuids = vec![IndexUuid("x".into())];
+    let mut changes = Settings::new();
     changes.set("index.routing.allocation.exclude._name", "a");
     apply_at(&mut state, &Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None }), 0)
         .unwrap();

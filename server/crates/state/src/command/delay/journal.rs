@@ -62,7 +62,8 @@ pub(in crate::command) fn begin_holding(state: &mut ClusterState, name: &str) {
     if state.delays.journals.contains_key(&index.uuid) || !state.holds_back(index) {
         return;
     }
-    let (uuid, journal) = (index.uuid.clone(), Journal::begin(index, entry));
+    let uuid = index.uuid.clone();
+    let journal = Journal::begin(index, entry);
     Arc::make_mut(&mut state.delays).journals.insert(uuid, Arc::new(journal));
     names::hide_if_held(state, name);
     settle_aliases(state, name);
@@ -133,7 +134,8 @@ pub(super) fn members(state: &ClusterState, group: &str) -> Vec<String> {
 
 /// Drops the journals and cuts of indices that no longer exist.
 pub(super) fn forget_deleted(state: &mut ClusterState) {
-    let (delays, routing) = (&mut state.delays, &state.routing);
+    let delays = &mut state.delays;
+    let routing = &state.routing;
     if delays.journals.keys().chain(delays.cuts.keys()).any(|uuid| !routing.contains_key(uuid)) {
         let delays = Arc::make_mut(delays);
         delays.journals.retain(|uuid, _| routing.contains_key(uuid));

@@ -159,9 +159,7 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, point: Option<&
     }
     let leader = journal.metadata.last().cloned();
     release::release_all(state, Some(facts), name);
-    if gets_its_name
-        && let Some(leader) = leader
-    {
+    if gets_its_name && let Some(leader) = leader {
         metadata::take_aliases(state, name, &leader);
     }
 }

@@ -73,7 +73,8 @@ impl West {
             point.changed.insert(uuid(leader), position);
             point.metadata.push(self.leader(leader, version));
         }
-        let (epoch, after) = (self.0.groups["g"].epoch, self.0.groups["g"].points.last_id);
+        let epoch = self.0.groups["g"].epoch;
+        let after = self.0.groups["g"].points.last_id;
         let note = NotePoint { group: "g".into(), epoch, after, point: Some(point), common: Some(after + 1), ..NotePoint::default() };
         self.apply(Command::Group(Box::new(GroupCommand::NotePoint(note)))).unwrap();
     }
@@ -215,7 +216,8 @@ fn a_promotion_has_the_metadata_of_its_point_and_fails_once_a_release_has_passed
 
 /// Returns the command by which "shop" follows a fork after `position`.
 fn cross(west: &West, position: i64, leader: Arc<IndexMetadata>) -> Command {
-    let (left, history) = (HistoryId("old".into()), HistoryId("new".into()));
+    let left = HistoryId("old".into());
+    let history = HistoryId("new".into());
     let fork = LeaderFork { shard: 0, seq_no: SeqNo(position), parents: vec![(left.clone(), SeqNo(position))], left, history };
     let command = CrossFork { follower: uuid("u-shop"), epoch: west.0.replications["shop"].epoch, fork, leader };
     Command::Delay(Box::new(DelayCommand::CrossFork(command)))
@@ -252,7 +254,8 @@ fn a_fork_drops_the_mappings_that_the_leader_gave_up_whatever_their_version() {
     let held = |west: &West| west.0.delays.journals[&uuid("u-shop")].metadata.last().unwrap().mapping.clone();
     for is_released in [false, true] {
         let mut west = West::new();
-        let (abandoned, forked) = (with_field(&west, "long", 2), with_field(&west, "float", 3));
+        let abandoned = with_field(&west, "long", 2);
+        let forked = with_field(&west, "float", 3);
         west.apply(Command::Delay(Box::new(DelayCommand::NoteMetadata(NoteMetadata { follower: uuid("u-shop"), leader: abandoned }))))
             .unwrap();
         (0..3).for_each(|_| west.note(&[("l1", 3, 2)], &[]));

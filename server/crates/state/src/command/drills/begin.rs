@@ -2,7 +2,7 @@
 
 use super::end;
 use crate::command::Facts;
-use crate::drills::{Ending, Drill, Schedule, Terms};
+use crate::drills::{Drill, Ending, Schedule, Terms};
 use crate::{ClusterState, index_names};
 use std::sync::Arc;
 use tandem_common::wording::named_group;

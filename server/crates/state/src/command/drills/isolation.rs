@@ -5,7 +5,7 @@ use crate::command::groups::GroupCommand;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::snapshots::SnapshotCommand;
 use crate::command::{AliasChange, Command, CreateIndex, Facts};
-use crate::drills::{Ending, Phase, Drill};
+use crate::drills::{Drill, Ending, Phase};
 use crate::streams::split_backing_name;
 use crate::{ClusterState, IndexOrigin};
 use std::sync::Arc;
@@ -71,9 +71,7 @@ fn check_new_index(state: &ClusterState, index: &CreateIndex) -> Result<()> {
     index.aliases.keys().try_for_each(|alias| check_alias(state, &index.name, alias))?;
     let Some(drill) = state.drill_over(&index.name) else { return Ok(()) };
     if drill.phase == Phase::Choosing {
-        return Err(Error::UnavailableShards {
-            reason: format!("the branch with the prefix [{}] is not open yet", drill.terms.prefix),
-        });
+        return Err(Error::UnavailableShards { reason: format!("the branch with the prefix [{}] is not open yet", drill.terms.prefix) });
     }
     let copies = index.histories.len().saturating_mul(1 + NUMBER_OF_REPLICAS.get(&index.settings) as usize);
     state.check_shards_limit(state.branch_copies().saturating_add(copies))
@@ -112,7 +110,8 @@ fn collisions(command: &Command, state: &ClusterState, facts: &Facts) -> Vec<(St
     if !brings_names {
         return Vec::new();
     }
-    let (mut tried, mut facts) = (state.clone(), facts.clone());
+    let mut tried = state.clone();
+    let mut facts = facts.clone();
     let ended = state.drills.running().try_for_each(|one| end(&mut tried, &facts, &one.id, Ending::Collision, ""));
     if ended.and_then(|()| command.dispatch(&mut tried, &mut facts)).is_err() {
         return Vec::new();

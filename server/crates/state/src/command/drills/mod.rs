@@ -12,7 +12,7 @@ pub(super) use isolation::dispatch_beside_branches;
 
 use super::{DeleteIndex, Facts};
 use crate::ClusterState;
-use crate::drills::{Ending, Observed, Phase, Drill, Schedule, Terms};
+use crate::drills::{Drill, Ending, Observed, Phase, Schedule, Terms};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -33,7 +33,8 @@ fn follower() -> ClusterState {
 fn drilling() -> ClusterState {
     let mut state = follower();
     run(&mut state, DrillCommand::Begin("r".into(), "all".into(), terms("drill-"))).unwrap();
-    let (uuid, shards) = (IndexUuid("u-orders".into()), vec![(NodeId("n1".into()), SeqNo(3))]);
+    let uuid = IndexUuid("u-orders".into());
+    let shards = vec![(NodeId("n1".into()), SeqNo(3))];
     let index = CreateIndex { origin: IndexOrigin::Branch { drill: "r".into(), uuid, shards }, ..create("drill-orders", 1, 0) };
     let branch = Branch { id: "r".into(), indices: vec![index], highest_op_term: PrimaryTerm(7), contents: Default::default() };
     run(&mut state, DrillCommand::Branch(branch)).unwrap();

@@ -26,14 +26,23 @@ impl ClusterState {
             return Err(Error::illegal_argument(format!("the pattern of a group must not be longer than {PATTERN_BYTES_MAX} bytes")));
         }
         if let Some(other) = others().find(|other| other.options.standby && group.options.standby) {
-            return Err(Error::illegal_argument(format!("{} of cluster [{}] has the option [standby] already; a cluster has only one such group", named_group(&other.name), self.cluster_name)));
+            return Err(Error::illegal_argument(format!(
+                "{} of cluster [{}] has the option [standby] already; a cluster has only one such group",
+                named_group(&other.name),
+                self.cluster_name
+            )));
         }
         let overlaps = |other: &&Arc<Group>| {
             pattern::overlap(&group.local_pattern(), &other.local_pattern()) && !group.excludes(other) && !other.excludes(group)
         };
         match others().find(overlaps) {
             None => Ok(()),
-            Some(other) => Err(Error::illegal_argument(format!("the pattern [{}] overlaps the pattern [{}] of {}; an index is in one group only", group.local_pattern(), other.local_pattern(), named_group(&other.name)))),
+            Some(other) => Err(Error::illegal_argument(format!(
+                "the pattern [{}] overlaps the pattern [{}] of {}; an index is in one group only",
+                group.local_pattern(),
+                other.local_pattern(),
+                named_group(&other.name)
+            ))),
         }
     }
 
@@ -65,11 +74,17 @@ impl ClusterState {
         group.options.alone_after = self.merged_alone_after(announced);
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
         if before.side == Side::Follower || (before.options.binds_leader() && before.peer.uuid != group.peer.uuid) {
-            let (name, peer) = (&group.name, &before.peer);
+            let name = &group.name;
+            let peer = &before.peer;
             let role = if before.is_followed() { "follows it" } else { "leads it for another follower" };
             let first = if before.is_followed() { "promote the group in the leader cluster, and " } else { "" };
-            return Err(Error::illegal_argument(format!("the leader cluster has {}, and {role}. If this cluster replaces [{}/{}], {first}send POST \
-                 /_plugins/_replication/_group/{name}/_rejoin with [leader_alias] here", named_group_as("a replication group", name), peer.name, peer.uuid)));
+            return Err(Error::illegal_argument(format!(
+                "the leader cluster has {}, and {role}. If this cluster replaces [{}/{}], {first}send POST \
+                 /_plugins/_replication/_group/{name}/_rejoin with [leader_alias] here",
+                named_group_as("a replication group", name),
+                peer.name,
+                peer.uuid
+            )));
         }
         group.options.failover.clone_from(&before.options.failover);
         // A group that was promoted here keeps its connection and roles, so that it can follow again.
@@ -97,7 +112,8 @@ impl Group {
 
     /// Whether both groups follow the same indices of the same leader, under the same names.
     pub fn has_members_of(&self, other: &Group) -> bool {
-        let (ours, theirs) = (&self.rule, &other.rule);
+        let ours = &self.rule;
+        let theirs = &other.rule;
         ours.leader_alias == theirs.leader_alias
             && ours.pattern == theirs.pattern
             && ours.excludes == theirs.excludes
@@ -114,6 +130,9 @@ impl Group {
         if self.has_members_of(wanted) || !self.may_hold_back() {
             return Ok(());
         }
-        Err(Error::illegal_argument(format!("the leader and the patterns of {} cannot change while it has a delay. {END_THE_DELAY}", named_group(&self.name))))
+        Err(Error::illegal_argument(format!(
+            "the leader and the patterns of {} cannot change while it has a delay. {END_THE_DELAY}",
+            named_group(&self.name)
+        )))
     }
 }

@@ -2,9 +2,9 @@
 
 use super::super::{Facts, FollowAgain, overrides, synchronous};
 use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
-use crate::pause_cause::PauseCause;
 use crate::command::FenceRelease;
 use crate::groups::{Group, MetadataPart, Side};
+use crate::pause_cause::PauseCause;
 use crate::{ClusterState, FollowRule, IndexOrigin, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -131,7 +131,8 @@ impl PutGroup {
 
     /// Whether the tasks of a member have to start again when this definition replaces `before`. A running delta resync is lost then.
     fn restarts(&self, before: &Group, member: &ReplicationEntry) -> bool {
-        let (rule, options) = (&self.group.rule, &self.group.options);
+        let rule = &self.group.rule;
+        let options = &self.group.options;
         let compares_own_settings = !member.is_in_group() || before.may_hold_back();
         !before.has_members_of(&self.group)
             || before.options.apply_delay != options.apply_delay

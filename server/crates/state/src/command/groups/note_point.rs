@@ -76,9 +76,7 @@ impl NotePoint {
             points.kept.push(Arc::new(point));
         }
         points.common = points.common.max(self.common.filter(|id| points.get(*id).is_some()));
-        if !may_hold_back
-            && let Some(common) = points.common
-        {
+        if !may_hold_back && let Some(common) = points.common {
             points.kept.retain(|point| point.id >= common);
         }
         points.thin(POINTS_MAX, seq_nos_max);

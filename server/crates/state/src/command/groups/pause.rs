@@ -2,8 +2,8 @@
 
 use super::super::{Facts, ResumeReplication, StartReplication};
 use super::{Removal, member_names, set_positions, stale};
-use crate::pause_cause::PauseCause;
 use crate::groups::Group;
+use crate::pause_cause::PauseCause;
 use crate::{ClusterState, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;

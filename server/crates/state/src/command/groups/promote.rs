@@ -4,9 +4,9 @@ use super::super::delay::{self, PromotionTarget};
 use super::super::{Facts, StopReplication};
 use super::pause::pause_entry;
 use super::{Removal, member_names, replacements, stale, write_aliases};
-use crate::pause_cause::PauseCause;
 use crate::allocation::{Scope, allocate};
 use crate::groups::{Group, MetadataPart, Replacements, Side};
+use crate::pause_cause::PauseCause;
 use crate::promotions::PromotionCost;
 use crate::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
@@ -64,7 +64,8 @@ impl PromoteGroup {
                 unfinished.extend(state.unfinished_replacements(&group));
             }
         }
-        let (mut stops, mut leaders) = (Vec::new(), Vec::new());
+        let mut stops = Vec::new();
+        let mut leaders = Vec::new();
         for opened in &self.indices {
             let index = state.index_by_uuid(&opened.uuid).filter(|index| state.can_be_promoted(index)).ok_or_else(|| stale(&self.group))?;
             let entry = state.replications.get(&index.name).filter(|entry| group.has_follower(&index.name, entry));
@@ -89,7 +90,8 @@ impl PromoteGroup {
             }
         }
         // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
-        if self.whole && chosen.is_none()
+        if self.whole
+            && chosen.is_none()
             && let Some((newest, common)) = point.zip(group.points.common())
         {
             let is_written = |alias: &&String| newest.indices.values().any(|position| position.write_aliases.contains(alias));

@@ -61,7 +61,8 @@ pub(in crate::command) fn keep_aliases(state: &mut ClusterState, replacements: &
         let Some(copy) = state.indices.get(&replacement.index).filter(|index| !replacement.sources.contains_key(&index.uuid)) else {
             continue;
         };
-        let (uuid, mut aliases) = (copy.uuid.clone(), copy.aliases.clone());
+        let uuid = copy.uuid.clone();
+        let mut aliases = copy.aliases.clone();
         aliases.retain(|name, _| !kept.contains(name) || replacement.own_aliases.contains(name));
         set_aliases(state, &uuid, aliases);
     }

@@ -4,10 +4,10 @@ use super::super::retired::{delete_with_leader, retire};
 use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, alter, delay, leader_metadata, standby};
 use super::pause::pause_entry;
 use super::{replacements, stale};
-use crate::pause_cause::PauseCause;
 use crate::definitions::Change;
 use crate::groups::{Group, Replacements, TakenMetadata};
 use crate::lineage::{Contact, StatePosition};
+use crate::pause_cause::PauseCause;
 use crate::retired::RetiredReason;
 use crate::{ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
@@ -117,7 +117,8 @@ impl TakeMetadata {
     pub(super) fn take(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let before = Arc::clone(state.group(&self.group)?);
         let has_replacements = !(before.replacements.is_empty() && self.replacements.is_empty());
-        let (is_first, contact) = (self.is_first(state, &before), Contact::at(state, self.position.as_ref()));
+        let is_first = self.is_first(state, &before);
+        let contact = Contact::at(state, self.position.as_ref());
         // The removals tell by the position which incarnation of the leader has deleted an index.
         if let Some(position) = &self.position {
             state.advance_position(before.rule.position_key(), position);
@@ -226,7 +227,8 @@ impl TakenIndex {
     }
 
     fn apply(&self, state: &mut ClusterState, facts: &mut Facts, name: &str, contact: Contact) {
-        let (leader, version) = (&self.leader, state.version);
+        let leader = &self.leader;
+        let version = state.version;
         let Some(entry) = state.replications.get_mut(name).map(Arc::make_mut) else { return };
         let opens_empty = match &self.step {
             TakeStep::Create { opens_empty, .. } => *opens_empty,
@@ -243,7 +245,8 @@ impl TakenIndex {
             "User initiated".clone_into(&mut entry.reason);
             entry.pause_cause = None;
         }
-        let (uuid, has_other_settings) = (entry.follower_uuid.clone(), entry.taken_over.settings != leader.settings_version);
+        let uuid = entry.follower_uuid.clone();
+        let has_other_settings = entry.taken_over.settings != leader.settings_version;
         if self.is_held_back(state, name) {
             delay::begin_holding(state, name);
             state.journal_mut(&uuid).into_iter().for_each(|journal| journal.add(leader));

@@ -4,8 +4,8 @@ use super::super::tests::{cluster_with, create, facts, following, joined_as, sta
 use super::super::{Command, PauseReplication, ResumeReplication, WantedDeltas};
 use super::*;
 use crate::encoding::Encoded as _;
-use crate::pause_cause::PauseCause;
 use crate::groups::{Group, IndexPosition, Peer, Side};
+use crate::pause_cause::PauseCause;
 use crate::{AliasMetadata, FollowRule, ReplicationState};
 use std::time::Duration;
 use tandem_common::{IndexUuid, PrimaryTerm, SeqNo};
@@ -61,7 +61,8 @@ fn note(state: &ClusterState, changed: &[(&str, i64)]) -> NotePoint {
 
 fn promotion(state: &ClusterState, names: &[&str], whole: bool) -> GroupCommand {
     let opened = |name: &&str| OpenedIndex { uuid: IndexUuid(format!("u-{name}")), highest_op_term: PrimaryTerm(1) };
-    let (epoch, indices) = (state.groups["shop"].epoch, names.iter().map(opened).collect());
+    let epoch = state.groups["shop"].epoch;
+    let indices = names.iter().map(opened).collect();
     GroupCommand::Promote(PromoteGroup { removed: Vec::new(), cost: None, group: "shop".into(), epoch, indices, whole, way_back: None })
 }
 
@@ -81,7 +82,8 @@ fn the_followers_that_a_group_would_have_started_are_its_members() {
 fn a_put_restarts_only_the_replications_that_it_changes() {
     let mut state = shop();
     let mut restarts = |feature_level, change: fn(&mut Group)| {
-        let (mut wanted, before) = (group("shop", "shop-*"), state.replications["shop-a"].epoch);
+        let mut wanted = group("shop", "shop-*");
+        let before = state.replications["shop-a"].epoch;
         state.feature_level = feature_level;
         change(&mut wanted);
         put(&mut state, wanted).unwrap();
@@ -171,10 +173,12 @@ fn a_group_is_paused_and_resumed_whole() {
     let resume = |state: &ClusterState, names: &[&str]| {
         let one =
             |name: &&str| ResumeReplication { follower_index: (*name).into(), deltas: WantedDeltas::default(), restored_leader: None };
-        let (epoch, resumed) = (state.groups["shop"].epoch, names.iter().map(one).collect());
+        let epoch = state.groups["shop"].epoch;
+        let resumed = names.iter().map(one).collect();
         GroupCommand::Resume(ResumeGroup { group: "shop".into(), epoch, resumed, replaced: Vec::new(), rewound: None })
     };
-    let (bad, good) = (resume(&state, &["shop-a", "shop-x"]), resume(&state, &["shop-a", "shop-b"]));
+    let bad = resume(&state, &["shop-a", "shop-x"]);
+    let good = resume(&state, &["shop-a", "shop-b"]);
     assert!(apply(&mut state, bad).is_err());
     apply(&mut state, good).unwrap();
     assert_eq!((states(&state), state.groups["shop"].is_paused()), ([false; 3], false));

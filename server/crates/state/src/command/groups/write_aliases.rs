@@ -31,9 +31,7 @@ pub(super) fn roll_back(state: &mut ClusterState, dropped: &IndexMetadata) {
         let is_live = |(_, index): &(i64, &Arc<IndexMetadata>)| !state.is_retired(index) && state.is_leader_index(index);
         let Some(before) = rolled.filter(is_live).max_by_key(|(time, _)| *time).map(|(_, index)| index.name.clone()) else { continue };
         let was_written = alias.writes_when_promoted || (alias.is_write_index.is_none() && state.alias(name).is_empty());
-        if was_written
-            && let Some(index) = state.indices.get_mut(&before).map(Arc::make_mut)
-        {
+        if was_written && let Some(index) = state.indices.get_mut(&before).map(Arc::make_mut) {
             index.rollover_info.remove(name);
             index.aliases.insert(name.clone(), alias.clone());
             index.aliases_version += 1;

@@ -135,7 +135,8 @@ fn check_in_sync(state: &ClusterState, record: &Record) -> Result<()> {
 pub(super) fn pause_after_data_loss(state: &mut ClusterState, index: &str, facts: &Facts) {
     if state.group_of_follower(index).is_some_and(|group| state.leads.get(&group.name).is_some()) {
         let reason = "A primary was allocated with data loss".to_owned();
-        let pause = PauseReplication { follower_index: index.to_owned(), state: ReplicationState::Paused, reason, cause: None, epoch: None };
+        let pause =
+            PauseReplication { follower_index: index.to_owned(), state: ReplicationState::Paused, reason, cause: None, epoch: None };
         // This fails only if the replication is not running anyway.
         let _ = pause.apply(state, facts);
     }

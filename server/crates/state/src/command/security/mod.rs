@@ -114,10 +114,12 @@ mod tests {
 
     #[test]
     fn changes_apply_only_to_the_version_that_they_were_computed_from() {
-        let (old, new) = (with_users(&[("a", "1"), ("b", "1"), ("c", "1")]), with_users(&[("a", "1"), ("b", "2"), ("d", "1")]));
+        let old = with_users(&[("a", "1"), ("b", "1"), ("c", "1")]);
+        let new = with_users(&[("a", "1"), ("b", "2"), ("d", "1")]);
         let changes = old.changes_to(&new);
         assert_eq!(changes.iter().map(|change| change.operation(&old)).collect::<Vec<_>>(), ["UPDATE", "CREATE", "DELETE"]);
-        let (command, mut slot) = (SecurityCommand::Change { version: 0, changes }, Some(Arc::new(old)));
+        let command = SecurityCommand::Change { version: 0, changes };
+        let mut slot = Some(Arc::new(old));
         command.apply_to(&mut slot).unwrap();
         assert_eq!(command.apply_to(&mut slot).unwrap_err().status(), 409);
         assert_eq!(*slot.unwrap(), SecurityDocument { version: 1, ..new });

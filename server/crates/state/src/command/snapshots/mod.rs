@@ -180,7 +180,8 @@ fn remove_repository(snapshots: &mut Snapshots, name: &str) -> Result<()> {
 }
 
 fn start(state: &ClusterState, snapshots: &mut Snapshots, snapshot: &RunningSnapshot) -> Result<()> {
-    let (repository, name) = (&snapshot.repository, &snapshot.header.name);
+    let repository = &snapshot.repository;
+    let name = &snapshot.header.name;
     snapshots.repository(repository)?;
     if snapshots.running_in(repository).any(|other| other.header.name == *name) {
         let reason = format!("[{repository}:{name}] Invalid snapshot name [{name}], snapshot with the same name is already in-progress");
@@ -260,7 +261,8 @@ fn start_deletion(state: &ClusterState, snapshots: &mut Snapshots, id: &str, del
 }
 
 fn check_limit(state: &ClusterState, subject: &str) -> Result<()> {
-    let (count, limit) = (state.snapshots.running.len() + state.snapshots.deletions.len(), MAX_SNAPSHOT_OPERATIONS.get(state));
+    let count = state.snapshots.running.len() + state.snapshots.deletions.len();
+    let limit = MAX_SNAPSHOT_OPERATIONS.get(state);
     if count < limit {
         return Ok(());
     }

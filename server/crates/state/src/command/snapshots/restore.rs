@@ -170,7 +170,8 @@ impl StartRestore {
             )));
         }
         if present.shards.len() != index.shards.len() {
-            let (here, there) = (present.shards.len(), index.shards.len());
+            let here = present.shards.len();
+            let there = index.shards.len();
             return Err(self.refusal(&format!("cannot restore index [{name}] with [{here}] shards from a snapshot with [{there}] shards")));
         }
         if state.replications.get(name).is_some_and(|entry| entry.follows(present)) {

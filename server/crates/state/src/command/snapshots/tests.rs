@@ -123,7 +123,8 @@ fn a_running_snapshot_holds_its_name_its_index_and_its_repository_until_it_is_ab
 #[test]
 fn a_restore_over_a_closed_index_keeps_its_identity_and_forks_its_history() {
     let mut state = cluster();
-    let (before, command) = (Arc::clone(&state.indices["a"]), restore(&state, "a"));
+    let before = Arc::clone(&state.indices["a"]);
+    let command = restore(&state, "a");
     assert_eq!(apply(&mut state, command.clone()).unwrap_err().type_name(), "snapshot_restore_exception");
     close(&mut state).unwrap();
     apply(&mut state, command).unwrap();
@@ -261,7 +262,8 @@ fn deleting_an_index_ends_its_restore_and_frees_the_snapshot() {
 
 #[test]
 fn the_global_state_leaves_security_settings_alone() {
-    let (mut source, mut target) = (cluster(), cluster());
+    let mut source = cluster();
+    let mut target = cluster();
     source.persistent.set("search.max_buckets", "7").set("plugins.security.a", "theirs");
     target.persistent.set("cluster.max_shards_per_node", "9").set("plugins.security.b", "ours");
     GlobalState::of(&source).restore(&mut target, &mut facts()).unwrap();
@@ -271,7 +273,8 @@ fn the_global_state_leaves_security_settings_alone() {
 
 #[test]
 fn a_restore_replaces_the_kinds_that_the_global_state_has_and_leaves_the_others() {
-    let (mut source, mut target) = (cluster(), cluster());
+    let mut source = cluster();
+    let mut target = cluster();
     source.ingest_pipelines.insert("theirs".into(), Default::default());
     target.ingest_pipelines.insert("ours".into(), Default::default());
     target.search_pipelines.insert("ours".into(), Default::default());

@@ -63,7 +63,10 @@ impl Command {
             && let Some((kind, name)) = changes.iter().find(is_needed).map(Change::target)
         {
             let group = &group.name;
-            return Err(Error::illegal_argument(format!("{kind} [{name}] cannot be deleted while {} has the option [standby]", named_group(group))));
+            return Err(Error::illegal_argument(format!(
+                "{kind} [{name}] cannot be deleted while {} has the option [standby]",
+                named_group(group)
+            )));
         }
         if !group.is_followed() {
             return Ok(());

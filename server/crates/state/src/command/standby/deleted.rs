@@ -90,7 +90,8 @@ pub(in crate::command) fn definitions_before(state: &ClusterState, command: &Com
 /// Keeps the definitions of `before` that the state has lost, and with `keeps_replaced` those that it has another version of. Drops the
 /// kept ones that are back. If the leader brings back what this cluster has deleted before a failover, it keeps that deletion.
 pub(in crate::command) fn keep_deleted(state: &mut ClusterState, facts: &mut Facts, before: &Definitions, keeps_replaced: bool) {
-    let (now, mut deleted) = (Definitions::of_cluster(state), Vec::new());
+    let now = Definitions::of_cluster(state);
+    let mut deleted = Vec::new();
     let is_lost = keeps_replaced && follows_after_failover(state);
     let kept = state.deleted_definitions.0.iter().filter(|one| is_lost && !one.is_replaced && !one.is_lost);
     let deleted_here: BTreeSet<(&String, &String)> = kept.map(|one| (&one.definition.kind, &one.definition.name)).collect();
@@ -117,7 +118,8 @@ pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Fa
     if replaced.is_empty() {
         return;
     }
-    let (now, is_lost) = (Definitions::of_cluster(state), follows_after_failover(state));
+    let now = Definitions::of_cluster(state);
+    let is_lost = follows_after_failover(state);
     let is_new = |change: &Change| change.text.is_some() && !state.deleted_definitions.0.iter().any(|one| one.definition == *change);
     let kept = replaced.iter().map(|(kind, name)| now.change(kind, name)).filter(is_new);
     let kept = kept.map(|definition| DeletedDefinition {
@@ -145,7 +147,8 @@ pub(in crate::command) fn alias_removals(state: &ClusterState, command: &Command
     if state.feature_level < feature_level::LOST_WRITES || state.groups.is_empty() {
         return None;
     }
-    let (mut added, mut removed) = (BTreeSet::<&String>::new(), Vec::new());
+    let mut added = BTreeSet::<&String>::new();
+    let mut removed = Vec::new();
     for change in &command.changes {
         let (AliasChange::Add { uuid, .. } | AliasChange::Remove { uuid, .. } | AliasChange::RemoveIndex { uuid }) = change;
         let Some(index) = state.index_by_uuid(uuid) else { continue };
@@ -168,7 +171,8 @@ pub(in crate::command) fn alias_removals(state: &ClusterState, command: &Command
 /// Notes the aliases that a command has removed, so that a rejoin can tell them from those that the new leader has added. Drops the
 /// notes of aliases that are back.
 pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: &mut Facts, removals: Vec<AliasRemoval>) {
-    let (mut definitions, mut gone) = (Vec::new(), BTreeSet::<String>::new());
+    let mut definitions = Vec::new();
+    let mut gone = BTreeSet::<String>::new();
     for AliasRemoval { index, alias, is_move } in removals {
         if !state.indices.get(&index).is_some_and(|index| index.aliases.contains_key(&alias)) {
             definitions.push(lost_parts::note(&index, &alias, is_move));
@@ -232,7 +236,8 @@ pub(in crate::command) fn keep_given_up(
     let mut definitions = lost_parts::given_up(before, after, leader_aliases, &entry.overrides, &removed);
     definitions.extend(super::undone::lost_resets(state, before, after, &entry.overrides));
     for definition in definitions {
-        let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));
+        let id = facts.allocation_id().0;
+        let kept = Arc::make_mut(&mut state.deleted_definitions);
         kept.0.retain(|one| one.is_note() || one.definition != definition);
         kept.extend(vec![DeletedDefinition { id, definition, is_replaced: true, is_lost: true, at_millis: facts.at_millis }]);
     }

@@ -20,7 +20,8 @@ pub(in crate::command) fn take(state: &mut ClusterState, facts: &mut Facts, grou
     }
     let followed = state.followed_standby_group().filter(|followed| followed.name == group).ok_or_else(|| stale(group))?;
     state.check_standby_consent(&followed.peer)?;
-    let (own, security_before) = (OwnEntries::of(state), state.security.as_ref().map(|document| document.version));
+    let own = OwnEntries::of(state);
+    let security_before = state.security.as_ref().map(|document| document.version);
     let may_delete =
         state.feature_level >= feature_level::KEPT_DELETIONS && changes.iter().any(|change| change.kind != Kind::Member.name());
     let before = may_delete.then(|| Definitions::of_cluster(state));

@@ -16,7 +16,8 @@ use tandem_common::{IndexUuid, Result, Settings};
 fn group() -> Group {
     let roles = Some(UseRoles { leader: "reads".into(), follower: "writes".into() });
     let rule = FollowRule { leader_alias: "east".into(), pattern: "shop-*".into(), saved_objects: true, roles, ..FollowRule::default() };
-    let (options, peer) = (GroupOptions { standby: true, ..GroupOptions::default() }, Peer { uuid: "e".into(), name: "east".into() });
+    let options = GroupOptions { standby: true, ..GroupOptions::default() };
+    let peer = Peer { uuid: "e".into(), name: "east".into() };
     Group { name: "shop".into(), rule: Arc::new(rule), options, peer, ..Group::default() }
 }
 

@@ -65,7 +65,8 @@ pub(in crate::command) fn keep_lost_deletion(state: &mut ClusterState, facts: &m
     }
     let Some(follower) = state.indices.get(name) else { return };
     let definition = lost_parts::deletion(name, &[leader.uuid.as_str(), follower.uuid.as_str()]);
-    let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));
+    let id = facts.allocation_id().0;
+    let kept = Arc::make_mut(&mut state.deleted_definitions);
     kept.0.retain(|one| !is_noted(one));
     kept.extend(vec![DeletedDefinition { id, definition, is_replaced: true, is_lost: true, at_millis: facts.at_millis }]);
 }

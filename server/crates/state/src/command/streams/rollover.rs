@@ -45,7 +45,8 @@ impl Rollover {
 
     /// An alias with `is_write_index: true` stays on the old index for reads. Any other alias moves to the new index.
     fn alias_changes(&self, old: &IndexMetadata, metadata: &AliasMetadata) -> Vec<AliasChange> {
-        let (uuid, alias) = (old.uuid.clone(), self.target.clone());
+        let uuid = old.uuid.clone();
+        let alias = self.target.clone();
         let of_old = match metadata.is_write_index {
             Some(true) => AliasChange::Add { uuid, alias, metadata: AliasMetadata { is_write_index: Some(false), ..metadata.clone() } },
             _ => AliasChange::Remove { uuid, alias },

@@ -42,7 +42,8 @@ impl World {
     pub(super) fn plan_faults(&mut self, end: u64) {
         self.loss_percent = [0, 2, 10][self.below(3) as usize];
         if self.below(2) == 0 {
-            let (at, copied) = ([0, 1, 1, 2, 2][self.below(5) as usize], self.below(end / 2));
+            let at = [0, 1, 1, 2, 2][self.below(5) as usize];
+            let copied = self.below(end / 2);
             let put_back = copied + self.below(end / 2);
             self.post(copied, at, Event::Fault(Fault::Copy));
             self.post(put_back, at, Event::Fault(Fault::PutBack));
@@ -107,7 +108,8 @@ impl World {
                 }
             }
             Fault::Configure => {
-                let (witness, mode) = (2 + self.below(2) as usize, if self.below(4) == 0 { Mode::Observe } else { Mode::Automatic });
+                let witness = 2 + self.below(2) as usize;
+                let mode = if self.below(4) == 0 { Mode::Observe } else { Mode::Automatic };
                 self.commit(at, &Change::Want(terms(witness, mode)));
             }
         }

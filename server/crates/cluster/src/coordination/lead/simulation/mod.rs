@@ -16,7 +16,8 @@ fn seeds() -> Range<u64> {
 
 #[test]
 fn no_two_clusters_lead_and_no_successor_lacks_a_write() {
-    let (mut total, mut failed) = (Outcome::default(), Vec::new());
+    let mut total = Outcome::default();
+    let mut failed = Vec::new();
     for seed in seeds() {
         match World::new(seed).run_with_faults() {
             Ok(outcome) => (total.writes, total.successions) = (total.writes + outcome.writes, total.successions + outcome.successions),

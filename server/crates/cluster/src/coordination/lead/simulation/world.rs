@@ -193,7 +193,8 @@ impl World {
     }
 
     fn handle(&mut self, at: usize, event: Event) -> Result<(), String> {
-        let (is_down, asleep_until) = (self.time < self.clusters[at].down_until, self.clusters[at].asleep_until);
+        let is_down = self.time < self.clusters[at].down_until;
+        let asleep_until = self.clusters[at].asleep_until;
         match event {
             Event::Fault(fault) => self.inject(at, fault),
             // What was begun on other disks has no effect on these.
@@ -232,7 +233,8 @@ impl World {
 
     /// Lets the cluster manager of a candidate act, and gives its data node the lease.
     fn poll(&mut self, at: usize) {
-        let (now, time) = (self.now(at), self.time);
+        let now = self.now(at);
+        let time = self.time;
         let cluster = &mut self.clusters[at];
         let Some(candidacy) = cluster.leads.candidacy(NAMES[at], GROUP).filter(|_| time >= cluster.asleep_until) else { return };
         cluster.voter.observe(candidacy.record(), now);
@@ -253,7 +255,8 @@ impl World {
             let unasked = candidacy.needs_no_grants().then(|| Held { epoch, until: now + candidacy.record().terms.lease });
             cluster.held = cluster.held.max(unasked.or_else(|| cluster.contender.lease(candidacy.record())));
         }
-        let (term, steps) = (cluster.term, cluster.contender.poll(candidacy, &situation, now));
+        let term = cluster.term;
+        let steps = cluster.contender.poll(candidacy, &situation, now);
         for step in steps {
             match step {
                 Step::Send(request) => self.send(at, term, request, now),
@@ -327,7 +330,8 @@ impl World {
 
     /// Whether the other candidate is following this one right now.
     fn is_followed(&self, at: usize) -> bool {
-        let (other, time) = (1 - at, self.time);
+        let other = 1 - at;
+        let time = self.time;
         let is_linked = time >= self.cut_until[at][other] && time >= self.cut_until[other][at] && time >= self.clusters[other].down_until;
         let counts = self.candidacy(at).is_some_and(|candidacy| candidacy.counts(self.clusters[other].presence.mark().id));
         is_linked && counts && self.clusters[other].follows && !self.clusters[at].follows

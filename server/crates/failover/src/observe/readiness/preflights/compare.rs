@@ -34,7 +34,8 @@ pub(super) async fn run(services: &CcrServices, mut plan: Plan, mut heard: Heard
     // `Ok(false)` if the leader cannot run preflight checks.
     let mut asked = if plan.is_standby { ask_needs(services, &plan, &mut heard).await } else { Ok(true) };
     plan.preflights.extend(heard.needs.iter().map(|preflight| (preflight.clone(), preflight.subject.clone())));
-    let (all, context): (Vec<Preflight>, _) = (plan.preflights.keys().cloned().collect(), Context::background(ACTION));
+    let all: Vec<Preflight> = plan.preflights.keys().cloned().collect();
+    let context = Context::background(ACTION);
     let failures = match preflights::run(services, &context, &all).await {
         Ok(failures) => failures,
         Err(error) => return (Preflights { own_error: Some(error.to_string()), ..Preflights::default() }, heard),
@@ -88,7 +89,10 @@ async fn ask_outcomes(services: &CcrServices, plan: &Plan, failed: &[&Preflight]
 }
 
 fn as_on_leader(plan: &Plan, preflight: &Preflight) -> Preflight {
-    Preflight { subject: plan.preflights.get(&Preflight::of(preflight.kind, &preflight.subject)).unwrap_or(&preflight.subject).clone(), ..preflight.clone() }
+    Preflight {
+        subject: plan.preflights.get(&Preflight::of(preflight.kind, &preflight.subject)).unwrap_or(&preflight.subject).clone(),
+        ..preflight.clone()
+    }
 }
 
 /// Returns the failures that the leader does not have to the same extent. A failure on some of its nodes does not excuse one on all. Pure.

@@ -61,14 +61,17 @@ pub(crate) async fn run_for_follower(
     let permitted = permitted(&Follower::of(&services.access, context, role, &[])?, state, asked)?;
     let preflights: Vec<Preflight> = permitted.iter().cloned().collect();
     let failures = preflights::run(services, context, &preflights).await?;
-    let outcome = |preflight: &Preflight| permitted.contains(preflight).then(|| failures.get(preflight).map_or(Failing::Nowhere, |(failing, _)| *failing));
+    let outcome = |preflight: &Preflight| {
+        permitted.contains(preflight).then(|| failures.get(preflight).map_or(Failing::Nowhere, |(failing, _)| *failing))
+    };
     Ok(asked.iter().map(outcome).collect())
 }
 
 fn permitted(follower: &Follower<'_>, state: &ClusterState, asked: &[Preflight]) -> Result<BTreeSet<Preflight>> {
     follower.require_listing()?;
     // A refusal is audited, so the permission is looked at only if it is needed.
-    let sees_definitions = asked.iter().any(|preflight| preflight.kind.about() == About::Definitions) && follower.require_definitions().is_ok();
+    let sees_definitions =
+        asked.iter().any(|preflight| preflight.kind.about() == About::Definitions) && follower.require_definitions().is_ok();
     let is_permitted = |preflight: &&Preflight| match preflight.kind.about() {
         About::Cluster => true,
         About::Index => follower.lists(state, &preflight.subject),

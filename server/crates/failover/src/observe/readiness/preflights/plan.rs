@@ -36,7 +36,8 @@ pub(super) struct Plan {
 
 /// Returns the plans of all scopes.
 pub(super) fn all(state: &ClusterState) -> Vec<Plan> {
-    let (mut plans, mut file_users) = (Vec::new(), FileUsers::default());
+    let mut plans = Vec::new();
+    let mut file_users = FileUsers::default();
     for (alias, use_roles) in leaders_of(state) {
         let of_leader = state.replications.iter().filter(|(_, entry)| entry.leader_alias == *alias);
         let singles: Vec<&String> = of_leader.map(|(name, _)| name).filter(|name| state.group_of_follower(name).is_none()).collect();
@@ -104,7 +105,8 @@ impl Plan {
 
     /// Adds a new index, and the pipelines and templates that a group keeps.
     fn add_kept(&mut self, state: &ClusterState, group: &Group) {
-        let (kept, templates) = (Needed::by(state, group), &state.templates);
+        let kept = Needed::by(state, group);
+        let templates = &state.templates;
         self.add(Kind::NewIndex, "");
         state.ingest_pipelines.keys().filter(|id| kept.has("ingest_pipelines", id)).for_each(|id| self.add_pipeline(state, id));
         templates.composable.keys().filter(|name| kept.has("index_templates", name)).for_each(|name| self.add(Kind::IndexTemplate, name));
@@ -189,8 +191,10 @@ mod tests {
 
     #[test]
     fn a_new_pipeline_or_setting_outdates_the_preflights_and_a_new_version_alone_does_not() {
-        let (tried, later) = (ClusterState::default(), || ClusterState { version: 1, ..ClusterState::default() });
-        let (mut with_pipeline, mut with_setting) = (later(), later());
+        let tried = ClusterState::default();
+        let later = || ClusterState { version: 1, ..ClusterState::default() };
+        let mut with_pipeline = later();
+        let mut with_setting = later();
         with_pipeline.ingest_pipelines.insert("p".into(), Arc::new(json!({})));
         with_setting.transient.set("cluster.max_shards_per_node", "1");
         assert_eq!([later(), with_pipeline, with_setting].map(|now| stands_for(&tried, &now)), [true, false, false]);

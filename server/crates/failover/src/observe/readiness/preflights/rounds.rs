@@ -75,7 +75,10 @@ impl Round {
 
     fn is_over(&self, state: &ClusterState, wanted_from: Option<Instant>) -> bool {
         let has_passed = |preflights: &Preflights| {
-            preflights.failed.is_empty() && preflights.own_error.is_none() && preflights.leader_error.is_none() && preflights.archive_problem.is_none()
+            preflights.failed.is_empty()
+                && preflights.own_error.is_none()
+                && preflights.leader_error.is_none()
+                && preflights.archive_problem.is_none()
         };
         let interval = if self.results.values().all(|(preflights, _)| has_passed(preflights)) { INTERVAL } else { FAILING_INTERVAL };
         self.age() >= self.took + interval || wanted_from.is_some_and(|from| from > self.began) || !self.covers(state)
@@ -104,7 +107,9 @@ pub(super) async fn result(services: &CcrServices, scope: Scope, want: Want) -> 
 
 #[tandem_common::boxed]
 async fn result_here(services: &CcrServices, scope: &Scope, want: Want) -> Option<Preflights> {
-    let (rounds, state, now) = (services.memory::<Rounds>(), services.cluster.state(), clock::now());
+    let rounds = services.memory::<Rounds>();
+    let state = services.cluster.state();
+    let now = clock::now();
     let last = rounds.last.borrow().clone();
     let wants_newer = want == Want::Recent && last.as_ref().is_some_and(|last| last.age() > RECENT.max(last.took * PAUSE_FACTOR));
     // This also wakes the task of a node that has just been elected.
@@ -127,7 +132,8 @@ pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("trials", async move {
         let rounds = services.memory::<Rounds>();
-        let (mut states, mut wishes) = (services.cluster.watch(), rounds.wanted_from.subscribe());
+        let mut states = services.cluster.watch();
+        let mut wishes = rounds.wanted_from.subscribe();
         loop {
             let state = Arc::clone(&states.borrow_and_update());
             let wanted_from: Option<Instant> = *wishes.borrow_and_update();
@@ -155,9 +161,12 @@ pub(crate) fn start(services: &CcrServices) {
 
 #[tandem_common::boxed]
 async fn run(services: &CcrServices, state: Arc<ClusterState>, last: Option<&Round>) -> Round {
-    let (began, began_millis, planned) = (clock::now(), clock::wall_millis(), Arc::clone(&state));
+    let began = clock::now();
+    let began_millis = clock::wall_millis();
+    let planned = Arc::clone(&state);
     let plans = blocking::run(move || Ok(plan::all(&planned))).await;
-    let (mut scopes, mut runs) = (Vec::new(), Vec::new());
+    let mut scopes = Vec::new();
+    let mut runs = Vec::new();
     // A scope without a result is not ready.
     for plan in plans.inspect_err(|error| log::warn!(%error, "the preflight checks could not be planned")).unwrap_or_default() {
         let heard = last.and_then(|last| last.results.get(&plan.scope)).map(|(_, heard)| heard.clone()).unwrap_or_default();

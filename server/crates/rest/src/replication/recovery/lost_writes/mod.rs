@@ -30,7 +30,6 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::GET], "/_plugins/_replication/_lost_writes", Action("lost_writes:list"), &[], list),
         Route::typed(&[Method::POST], "/_plugins/_replication/_lost_writes/_replay", REPLAY, DRY_RUN, replay),
-
         // For one index.
         Route::typed(&[Method::GET], "/_plugins/_replication/_lost_writes/{name}", Action("lost_writes:read"), PAGE, read),
         Route::typed(&[Method::DELETE], "/_plugins/_replication/_lost_writes/{name}", Action("lost_writes:purge"), &[&["force"]], purge),
