@@ -215,7 +215,7 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
 
         // The next attempt again needs a quorum to confirm this cluster manager.
         let pausing = Context::with_timeout(Subject::Node, ACTION, pause);
-        cluster.wait_for(&pausing, |now| (!is_current(now) || W::has_news(id, &state, now)).then_some(())).await;
+        cluster.wait_until(&pausing, |now| !is_current(now) || W::has_news(id, &state, now)).await;
         state = confirmed_state(cluster).await?;
     }
     Some(state)

@@ -85,7 +85,9 @@ crate::requests! {
 
 async fn drain_here(services: &Services, context: &Context, key: &ShardKey, version: u64) -> Result<()> {
     let timed_out = || Error::Timeout { reason: format!("[{}][{}] timed out while waiting for the writes in flight", key.0, key.1) };
-    services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(timed_out)?;
+    if !services.cluster.wait_until(context, |state| state.version >= version).await {
+        return Err(timed_out());
+    }
     // A copy that is not active has admitted nothing.
     let Some((shard, ..)) = services.indices.active(key) else { return Ok(()) };
     clock::timeout(context.remaining(), shard.drain_writes()).await.ok_or_else(timed_out)

@@ -29,7 +29,7 @@ crate::requests! {
 
     /// Waits until the node has applied this version of the cluster state. Returns whether it has.
     AwaitApplied(version: u64) -> bool, "Applied" => "Flag" {
-        Ok(services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.is_some())
+        Ok(services.cluster.wait_until(context, |state| state.version >= version).await)
     }
 }
 

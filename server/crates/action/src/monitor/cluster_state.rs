@@ -50,7 +50,7 @@ pub async fn execute(
     min_version: Option<u64>,
 ) -> Result<Option<ClusterStateView>> {
     if let Some(version) = min_version
-        && services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.is_none()
+        && !services.cluster.wait_until(context, |state| state.version >= version).await
     {
         return Ok(None);
     }

@@ -30,7 +30,9 @@ pub(super) async fn run(
     version: u64,
     preflights: Vec<Preflight>,
 ) -> Result<Vec<(Preflight, String)>> {
-    services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(too_slow)?;
+    if !services.cluster.wait_until(context, |state| state.version >= version).await {
+        return Err(too_slow());
+    }
     let state = services.cluster.state();
     let own = services.clone();
     let own_state = Arc::clone(&state);

@@ -117,7 +117,9 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
     let unconfirmed = Unconfirmed::among(&state, context, std::iter::once((&index, number)));
     let result = match find(services, context, (&index, number), &request, restriction.as_ref()).await {
         Err(error) if error.is(tandem_common::ErrorKind::IndexAltered) => {
-            services.cluster.wait_for(context, |state| state.live_index(&index.uuid).is_none().then_some(())).await.ok_or(error)?;
+            if !services.cluster.wait_until(context, |state| state.live_index(&index.uuid).is_none()).await {
+                return Err(error);
+            }
             return read(services, context, action, request).await;
         }
         found => found?,
@@ -246,7 +248,7 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
     if request.realtime {
         // Other nodes may have seen the switch already, and have acknowledged writes to the new index.
         if services.cluster.state().is_switching(&key.0) {
-            services.cluster.wait_for(&context.within(SWITCH_TIMEOUT), |state| (!state.is_switching(&key.0)).then_some(())).await;
+            services.cluster.wait_until(&context.within(SWITCH_TIMEOUT), |state| !state.is_switching(&key.0)).await;
         }
         services.cluster.state().refuse_altered(&key.0)?;
     }

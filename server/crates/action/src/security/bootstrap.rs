@@ -81,7 +81,7 @@ pub(super) async fn run(services: &Services) {
     let is_alone = services.cluster.state().nodes.len() == 1;
     if !is_alone && !seed.as_ref().is_some_and(|seed| seed.is_given) {
         let wait = Context::with_timeout(Subject::Node, ACTION, if services.cluster.is_manager() { MANAGER_WAIT } else { OTHER_WAIT });
-        services.cluster.wait_for(&wait, |state| state.security.is_some().then_some(())).await;
+        services.cluster.wait_until(&wait, |state| state.security.is_some()).await;
     }
     let document = loop {
         match propose(services, &mut seed).await {

@@ -27,7 +27,7 @@ pub async fn auto_create(services: &Services, context: &Context, name: &str) -> 
         Some(error) => return Err(error),
     }
     // The error may arrive before this node has applied the other request's change.
-    services.cluster.wait_for(context, |state| index_names::exists(state, name).then_some(())).await;
+    services.cluster.wait_until(context, |state| index_names::exists(state, name)).await;
     Ok(())
 }
 

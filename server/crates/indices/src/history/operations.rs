@@ -169,7 +169,7 @@ pub fn bytes_of(operations: &[wire::Operation]) -> u64 {
 
 /// Resolves once [`has_metadata_changed`] is true. Never resolves if the deadline passes first.
 async fn wait_for_news(services: &HistoryServices, context: &Context, request: &wire::ReadOperationsRequest) {
-    if services.cluster.wait_for(context, |state| has_metadata_changed(state, request).then_some(())).await.is_none() {
+    if !services.cluster.wait_until(context, |state| has_metadata_changed(state, request)).await {
         std::future::pending().await
     }
 }
